@@ -122,6 +122,11 @@ func (p pair) decideAboutDrafts() {
 func (p pair) reviewBesideAnEdit() {
 	p.open(p.c.base + "/config/default/endpoints")
 	p.click("endpoint-row-GET /search")
+	p.wait("the text stands beside the form", `document.querySelector('.codebox')?.offsetHeight > 300`)
+	p.typeInto("field-max_rate", "0")
+	p.wait("a zero says what it does", shows("field-max_rate-remark", "turns the protection off"))
+	p.typeInto("field-max_rate", "100")
+	p.typeInto("field-cache_ttl", "1d")
 	p.typeInto("field-timeout", "7s")
 	p.click("review")
 	p.wait("the review is open", shows("review-panel", "7s"))
@@ -146,7 +151,7 @@ func (p pair) reviewBesideAnEdit() {
 	p.onSave(loseResponse)
 	p.click("keep")
 	p.wait("the page has found the revision", `location.pathname.endsWith('/endpoints') && localStorage.length === 0`)
-	p.wantStored("/early", "/late", "7s")
+	p.wantStored("/early", "/late", "7s", "24h")
 	p.forgive() // the status 412
 }
 

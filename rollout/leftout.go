@@ -8,7 +8,6 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 // A draft is left out when the current revision of its group moves to one that lacks its change. The group
@@ -222,15 +221,17 @@ func (m *memory) leftOutTroubleLocked(g binnacle.Group) (_ api.Trouble, found bo
 	if len(numbers) == 0 {
 		return api.Trouble{}, false
 	}
-	slices.Sort(authors)
-	authors = slices.Compact(authors)
+	subject := "Revision " + numbers[0]
 	text := fmt.Sprintf("is a draft by %s that was left out by %s", authors[0], list[0].By)
 	if len(numbers) > 1 {
-		text = fmt.Sprintf("are drafts by %s that were left out", listOf(authors))
+		for i := range authors {
+			authors[i] = numbers[i] + " by " + authors[i]
+		}
+		subject, text = "Revisions "+listOf(authors), "are drafts that were left out"
 	}
 	return api.Trouble{
 		Key: "left-out/" + string(g), Severity: api.Info, Group: g, Link: "/config/" + string(g), Since: list[0].Since,
-		Subject: fmt.Sprintf("%s %s of group %s", words.Agree(len(numbers), "Revision", "Revisions"), listOf(numbers), g),
+		Subject: fmt.Sprintf("%s of group %s", subject, g),
 		Text:    fmt.Sprintf("%s. Run `binnacle config apply %s --group %s`, or `binnacle config drop %[2]s --group %[3]s`", text, numbers[0], g),
 	}, true
 }

@@ -166,6 +166,7 @@ With -o json it prints the revision's fields, "pushed", and where they apply "di
 				if a.first && flags.strategy != "" {
 					rollout.strategy, rollout.steps = "all", ""
 				}
+				rollout.keepsDrafts = drafts.keep
 				admitted := push
 				admitted.IfMatch = cmp.Or(push.IfMatch, a.ifMatch)
 				started, err = res.pushAndStart(ctx, cmd, out, client, g, args[0], sources != nil, admitted, rollout, a.confirms)
@@ -249,7 +250,11 @@ func (res *pushResult) pushAndStart(ctx context.Context, cmd *cobra.Command, out
 	} else {
 		printf(out, "revision %d of group %s (sha256 %.12s…)\n", rev.Number, rev.Group, rev.SHA256)
 	}
-	printLeftOut(out, "the push leaves out", rev.LeftOut)
+	if flags.keepsDrafts {
+		printLeftOut(out, "the file lacks", rev.LeftOut)
+	} else {
+		printLeftOut(out, "the push leaves out", rev.LeftOut)
+	}
 	flags.named = rev.LeftOut
 	if flags.strategy == "" { // otherwise the diff has them
 		printImpacts(out, rev.ImpactList)

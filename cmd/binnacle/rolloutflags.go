@@ -32,6 +32,8 @@ type rolloutFlags struct {
 	review *review // set by prepareReview
 	// named has the left-out drafts that the command has named already.
 	named []api.LeftOutDraft
+	// keepsDrafts says that the command will apply them again.
+	keepsDrafts bool
 }
 
 const expectUsage = "intended effects that must not fail the rollout (`LIST`): authentication, a reason such as rate_limit, empty, redirects, slow, failed_calls or anything"

@@ -124,6 +124,8 @@ func describeChange(r *api.AuditRecord) string {
 		before, after := r.Before[name], r.After[name]
 		switch {
 		case name == versionField, before == after:
+		case name == feature.SecretField:
+			changes = append(changes, "replaced its secret")
 		case before == "":
 			changes = append(changes, fmt.Sprintf("set %s to “%s”", name, after))
 		case after == "":

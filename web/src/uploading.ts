@@ -1,9 +1,10 @@
 // The upload of a file to one group: its text, the revision that it replaces, and every call to the manager.
 
 import { applyDraft, pushRevision } from "./actions";
-import type { CreatedRevision, Edited, Fault, Revision } from "./api";
+import type { CreatedRevision, Edited, Fault, Revision, RevisionList } from "./api";
 import { type Call, CallError } from "./client";
 import { call } from "./lookup";
+import { revisionsPath } from "./resources";
 import { isOutdated, readCurrent, save } from "./saverevision";
 
 /** What the last click has led to. */
@@ -118,9 +119,16 @@ export class Upload {
     });
     Upload.#unsaved.delete(this.#group);
     const kept: Kept[] = [];
-    for (const draft of keepsDrafts ? (plan.left_out ?? []) : []) kept.push(await this.#keep(draft.revision));
+    for (const draft of keepsDrafts ? await this.#waiting(plan) : []) kept.push(await this.#keep(draft));
     this.#seen = Promise.resolve(kept.findLast((k) => k.revision)?.revision ?? made.number);
     return { kind: "saved", plan, made, kept };
+  }
+
+  /** Returns the drafts of a plan that wait for a decision. An earlier file by the same author does not. */
+  async #waiting(plan: CreatedRevision): Promise<number[]> {
+    const named = (plan.left_out ?? []).map((draft) => draft.revision);
+    const list = await call<RevisionList>({ method: "GET", path: revisionsPath(this.#group) }).catch(() => undefined);
+    return named.filter((n) => !list || list.items?.some((r) => r.number === n && r.state === "left_out"));
   }
 
   async #keep(draft: number): Promise<Kept> {

@@ -9,6 +9,9 @@ import (
 // ifMatch is the parameter of a route that is Versioned.
 var ifMatch = spec.Header("If-Match", "The `version` of what you have read, or `none` if it did not exist. The call is refused if that has changed.")
 
+// SecretField is the name under which Changed notes that a secret was replaced.
+const SecretField = "secret"
+
 // A Versions keeps one call from undoing another.
 type Versions interface {
 	// Claim is as the function of that name.

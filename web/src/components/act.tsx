@@ -2,7 +2,7 @@
 // and shows how it goes where it was started.
 
 import type { ComponentChildren } from "preact";
-import { useState } from "preact/hooks";
+import { useRef } from "preact/hooks";
 import { may } from "../access";
 import { type Action, perform } from "../actions";
 import { Dialog, useDialog } from "../form/form";
@@ -27,7 +27,7 @@ export interface ActProps {
   disabled?: boolean;
   /** A field in the effect is still to be filled in. */
   incomplete?: boolean;
-  /** The path names the state that the action builds on. It stays as it was when the question opened. */
+  /** The path names the state that the action builds on. If that changes, an open question stays as it was. */
   pinned?: boolean;
   /** The form that it submits. It acts only if the fields of that form are valid. */
   form?: FormControl;
@@ -63,19 +63,20 @@ export function Act(p: ActProps) {
 }
 
 /** It stays until the action has succeeded, and holds the version that the action had when it was asked. */
-function Question(p: ActProps & { onClose: () => void }) {
+function Question(latest: ActProps & { onClose: () => void }) {
+  const asked = useRef(latest);
+  if (!latest.pinned || latest.action.path === asked.current.action.path) asked.current = latest;
+  const p = asked.current;
   const form = useForm(p.store, "ask", { values: {}, version: p.action.version });
-  const [askedPath] = useState(p.action.path);
-  const action = p.pinned ? { ...p.action, path: askedPath } : p.action;
   const submit = { label: p.confirm ?? p.label, testid: "confirm", isDanger: p.danger, isDisabled: p.incomplete };
   return (
     <Dialog
       form={form}
       title={p.title ?? `${p.label}?`}
       submit={submit}
-      action={action}
+      action={p.action}
       after={p.after}
-      onClose={p.onClose}
+      onClose={latest.onClose}
     >
       <div class="effect">{p.effect}</div>
     </Dialog>

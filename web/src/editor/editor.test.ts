@@ -47,6 +47,15 @@ test("a merge keeps both sides, and marks lines that both changed", () => {
   expect(merge(config("/a"), config("/a", "/mine"), config("/a", "/theirs"), "")).toBe(config("/a", "/theirs", "/mine"));
 });
 
+test("a merge keeps different keys that meet on the same lines", () => {
+  const text = (more: object): string => JSON.stringify({ endpoint: "/a", backend: [{ url_pattern: "/" }], ...more }, null, 2);
+  const limit = (block: object) => ({ extra_config: { "qos/ratelimit/router": block } });
+  const both = (mine: object, theirs: object): string => merge(text({}), text(mine), text(theirs), "revision 2");
+  expect(parsed(both({ timeout: "11s" }, limit({ max_rate: 500 })))).toMatchObject({ timeout: "11s", ...limit({ max_rate: 500 }) });
+  expect(parsed(both(limit({ every: "1m" }), limit({ max_rate: 500 })))).toMatchObject(limit({ every: "1m", max_rate: 500 }));
+  expect(firstConflict(both({ timeout: "11s" }, { timeout: "2s" }))).toBeGreaterThan(0);
+});
+
 test("a draft holds the changed lines only, and fits no other base", () => {
   const [base, files] = [snapshot("s3cret\nold"), { [CONFIG_FILE]: "s3cret\nnew" }];
   const draft = draftOf(base, files, "");

@@ -79,8 +79,8 @@ function Workbench({ store, group, endpoint, readOnly, session, base }: EditorPr
   };
   return (
     <section class="form" aria-label="Editor">
-      <div class={endpoint ? "workbench beside" : "workbench"}>
-        {endpoint && <EndpointForm text={text} nodes={nodes} readOnly={readOnly || s.saving} onChange={edit} />}
+      <div class={endpoint ? "workbench halves" : "workbench"}>
+        {endpoint && <EndpointForm text={text} stored={base.files[file] ?? ""} nodes={nodes} readOnly={readOnly || s.saving} onChange={edit} />}
         <Code key={`${file} ${kind}`} base={base.etag} file={file} text={text} json={kind !== "text"} schema={schema} readOnly={readOnly || s.saving} findings={s.findings} reveal={reveal?.file === file ? reveal : undefined} onChange={edit}>
           {names.length > 1 && <select aria-label="File" value={file} onChange={(e) => choose(e.currentTarget.value)} data-testid="file">{names.map((n) => <option key={n} value={n}>{n}{changed.includes(n) ? " (changed)" : ""}</option>)}</select>}
           {base.about && <span class="aside" data-testid="base">Revision {base.revision}{base.about.author && ` by ${base.about.author}`}</span>}
@@ -115,7 +115,7 @@ function Workbench({ store, group, endpoint, readOnly, session, base }: EditorPr
           ))}
         </ul>
       )}
-      {!readOnly && group.format !== "opaque" && <TryForm session={session} base={base} group={group.name} goTo={goTo} />}
+      {!readOnly && group.format !== "opaque" && <TryForm store={store} session={session} base={base} group={group.name} goTo={goTo} />}
     </section>
   );
 }

@@ -3,6 +3,10 @@
 
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
+import { type Check, duration, number } from "../form/checks";
+import { Input, type InputProps } from "../form/fields";
+import { fieldOf } from "../form/state";
+import { parseDuration } from "../timetext";
 import { blockPath, nameOf } from "./endpoint";
 import { isObject, parsed, type Path, valueAt, withValue } from "./jsontext";
 import { endpointSums } from "./limits";
@@ -10,24 +14,56 @@ import { endpointSums } from "./limits";
 const METHODS = ["GET", "POST", "PUT", "PATCH", "DELETE"];
 const ALGORITHMS = ["RS256", "RS384", "RS512", "ES256", "ES384", "ES512", "PS256", "PS384", "PS512", "HS256", "HS384", "HS512", "EdDSA"];
 
-type Read = (typed: string) => unknown;
-const asText: Read = (typed) => typed;
-const asList: Read = (typed) => typed.split(",").map((s) => s.trim()).filter(Boolean);
-/** What is no number stays text, and is pointed out there. */
-const asNumber: Read = (typed) => (Number.isFinite(Number(typed)) ? Number(typed) : typed);
+/** How a field reads what is typed. */
+interface Kind {
+  read: (typed: string) => unknown;
+  check?: Check;
+  /** Keys beside the field's own, without which it has no effect. */
+  needs?: Record<string, string>;
+  /** An empty field or a zero turns a protection off. */
+  protects?: boolean;
+}
 
-export function EndpointForm({ text, nodes, readOnly, onChange }: { text: string; nodes: number; readOnly: boolean; onChange: (text: string) => void }) {
+const HOUR = 3600;
+const orReference = (check: Check): Check => (typed) => (typed.includes("${") ? undefined : check(typed));
+/** KrakenD knows no unit above the hour. */
+function inHours(typed: string): string {
+  const seconds = parseDuration(typed);
+  return seconds !== undefined && /[dwy]/.test(typed) ? `${seconds / HOUR}h` : typed;
+}
+
+const TEXT: Kind = { read: (typed) => typed };
+const LIST: Kind = { read: (typed) => typed.split(",").map((s) => s.trim()).filter(Boolean) };
+const DURATION: Kind = { read: inHours, check: orReference(duration()) };
+const RATE: Kind = {
+  read: (typed) => (Number.isFinite(Number(typed)) ? Number(typed) : typed),
+  check: orReference(number(() => true, "a number of requests")),
+  protects: true,
+};
+
+interface Props {
+  text: string;
+  /** The text before the draft. */
+  stored: string;
+  nodes: number;
+  readOnly: boolean;
+  onChange: (text: string) => void;
+}
+
+export function EndpointForm({ text, stored, nodes, readOnly, onChange }: Props) {
   const endpoint = parsed(text);
   const get = (path: Path): unknown => valueAt(endpoint, path);
   const set = (path: Path, value: unknown): void => onChange(withValue(text, path, value));
-  /** needs are keys beside the field's own, without which it has no effect. */
-  const field = (label: string, path: Path, example: string, read = asText, needs: Record<string, string> = {}) => {
+  const before = parsed(stored);
+  const field = (label: string, path: Path, example: string, { read, check, needs = {}, protects }: Kind = TEXT) => {
     const write = (typed: string): void => {
       let next = withValue(text, path, typed === "" ? undefined : read(typed));
       for (const [key, value] of Object.entries(needs)) if (typed !== "" && get(path.with(-1, key)) === undefined) next = withValue(next, path.with(-1, key), value);
       onChange(next);
     };
-    return <Field label={label} value={[get(path) ?? []].flat().join(", ")} example={readOnly ? "" : example} onInput={write} testid={`field-${path.at(-1)}`} />;
+    const isOff = get(path) === 0 || (get(path) === undefined && valueAt(before, path) !== undefined);
+    const input = { label, ifEmpty: readOnly ? "" : `e.g. ${example}`, ...(check && { check }), note: protects && isOff && "This turns the protection off." };
+    return <KeyField {...input} id={`field-${path.at(-1)}`} value={[get(path) ?? []].flat().join(", ")} onInput={write} />;
   };
   const choice = (label: string, path: Path, options: readonly string[], value = String(get(path) ?? options[0])) => (
     <label class="field narrow">{label}
@@ -48,11 +84,11 @@ export function EndpointForm({ text, nodes, readOnly, onChange }: { text: string
       <Part name="Request">
         {choice("Method", ["method"], METHODS, nameOf(endpoint).method)}
         {field("Path", ["endpoint"], "/users/{id}")}
-        {field("Timeout", ["timeout"], "3s")}
+        {field("Timeout", ["timeout"], "3s", DURATION)}
       </Part>
       {backends.map((_, i) => (
         <Part key={i} name={backends.length > 1 ? `Backend ${i + 1}` : "Backend"}>
-          {field("Hosts", ["backend", i, "host"], "http://users:8080", asList)}
+          {field("Hosts", ["backend", i, "host"], "http://users:8080", LIST)}
           {field("Backend path", ["backend", i, "url_pattern"], "/v1/users/{id}")}
           {toggle("Cache responses for as long as the backend allows", blockPath(endpoint, "qos/http-cache", ["backend", i]), { max_items: 1000, max_size: 16 << 20 })}
           {backends.length > 1 && !readOnly && <button type="button" class="linkish" onClick={() => set(["backend", i], undefined)}>Remove backend {i + 1}</button>}
@@ -60,9 +96,9 @@ export function EndpointForm({ text, nodes, readOnly, onChange }: { text: string
       ))}
       {!readOnly && <p><button type="button" class="linkish" onClick={() => set(["backend", backends.length], { host: [], url_pattern: "/" })}>Add a backend</button></p>}
       <Part name="Rate limit">
-        {field("All requests", [...limit, "max_rate"], "100", asNumber)}
-        {field("For each client", [...limit, "client_max_rate"], "5", asNumber, { strategy: "ip" })}
-        {field("Period (default 1s)", [...limit, "every"], "1m")}
+        {field("All requests", [...limit, "max_rate"], "100", RATE)}
+        {field("For each client", [...limit, "client_max_rate"], "5", { ...RATE, needs: { strategy: "ip" } })}
+        {field("Period (default 1s)", [...limit, "every"], "1m", DURATION)}
         {get([...limit, "max_rate"]) !== undefined && (
           <label class="whole">
             <input type="checkbox" checked={get(scope) === "group"} onChange={(e) => set(scope, e.currentTarget.checked ? "group" : undefined)} data-testid="toggle-scope" /> Apply the limit on all requests to the whole group
@@ -76,16 +112,16 @@ export function EndpointForm({ text, nodes, readOnly, onChange }: { text: string
           <>
             {choice("Algorithm", [...token, "alg"], ALGORITHMS)}
             {field("Key set URL (JWKS)", [...token, "jwk_url"], "https://id.example.com/jwks")}
-            {field("Issuer", [...token, "issuer"], "https://id.example.com")}
-            {field("Audience", [...token, "audience"], "shop", asList)}
-            {field("Allowed roles", [...token, "roles"], "admin, staff", asList, { roles_key: "roles" })}
+            {field("Issuer", [...token, "issuer"], "https://id.example.com", { ...TEXT, protects: true })}
+            {field("Audience", [...token, "audience"], "shop", { ...LIST, protects: true })}
+            {field("Allowed roles", [...token, "roles"], "admin, staff", { ...LIST, protects: true, needs: { roles_key: "roles" } })}
           </>
         )}
       </Part>
       <Part name="Headers and caching">
-        {field("Forwarded headers", ["input_headers"], "Accept, Cookie", asList)}
-        {field("Forwarded query parameters", ["input_query_strings"], "page, limit", asList)}
-        {field("Clients may cache for", ["cache_ttl"], "60s")}
+        {field("Forwarded headers", ["input_headers"], "Accept, Cookie", LIST)}
+        {field("Forwarded query parameters", ["input_query_strings"], "page, limit", LIST)}
+        {field("Clients may cache for", ["cache_ttl"], "60s", DURATION)}
       </Part>
     </fieldset>
   );
@@ -96,14 +132,12 @@ function Part({ name, children }: { name: string; children: ComponentChildren })
 }
 
 /** While it has the focus it shows what was typed, such as a comma before the next item. */
-function Field({ label, value, example, onInput, testid }: { label: string; value: string; example: string; onInput: (typed: string) => void; testid: string }) {
+function KeyField({ id, value, onInput, ...input }: Omit<InputProps, "of"> & { id: string; value: string; onInput: (typed: string) => void }) {
   const [typed, setTyped] = useState<string>();
-  return (
-    <label class="field">{label}
-      <input
-        type="text" value={typed ?? value} placeholder={example && `e.g. ${example}`} spellcheck={false} autocomplete="off" data-testid={testid}
-        onInput={(e) => { setTyped(e.currentTarget.value); onInput(e.currentTarget.value.trim()); }} onBlur={() => setTyped(undefined)}
-      />
-    </label>
-  );
+  const update = (change: (old: string) => string): void => {
+    const next = change(typed ?? value);
+    setTyped(next);
+    onInput(next.trim());
+  };
+  return <Input {...input} of={fieldOf({ id, value: typed ?? value, isTried: false, update })} onBlur={() => setTyped(undefined)} />;
 }

@@ -1,6 +1,7 @@
 // Changes of a text by lines, and the merge of two sets of them.
 
 import { commonEnds, matchLines } from "../linediff";
+import { mergeKeys } from "./mergekeys";
 
 /** Replaces the lines of a base from `from` up to `to`, counted from 0. */
 export interface Change {
@@ -37,8 +38,13 @@ const CONFLICT = /^<<<<<<< your draft\n([^]*?)^=======\n([^]*?)^>>>>>>> .*\n?/m;
 /** Two people who add an endpoint at the same place both mean theirs to be there. */
 const addsEndpoint = (c: Change): boolean => c.from === c.to && c.lines.some((l) => /"endpoint"\s*:/.test(l));
 
-/** Merges two changed copies of base. Where both changed the same lines, both versions stand between marks, as in git. */
+/** Merges two changed copies of base. Where both changed the same value, both versions stand between marks, as in git. */
 export function merge(base: string, mine: string, theirs: string, theirName: string): string {
+  const byLines = mergeLines(base, mine, theirs, theirName);
+  return firstConflict(byLines) < 0 ? byLines : (mergeKeys(base, mine, theirs) ?? byLines);
+}
+
+function mergeLines(base: string, mine: string, theirs: string, theirName: string): string {
   const lines = base.split("\n");
   const own = new Set(changes(base, mine));
   const regions: { from: number; to: number; list: Change[] }[] = [];

@@ -4,7 +4,11 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { TryResponse } from "../api";
 import { Shape } from "../components/marks";
+import { Checkbox, Input, named, Select } from "../form/fields";
+import { Form } from "../form/form";
+import { useForm } from "../form/state";
 import { exact } from "../format";
+import type { Store } from "../store";
 import { endpointName } from "./endpoint";
 import type { Finding } from "./findings";
 import type { Session } from "./session";
@@ -14,20 +18,20 @@ import { headersOf, placeIn, type Tried, withExample } from "./trying";
 const METHODS = ["GET", "POST", "PUT", "PATCH", "DELETE", "HEAD", "OPTIONS"];
 
 interface Props {
+  store: Store;
   session: Session;
   base: Snapshot;
   group: string;
   goTo: (at: NonNullable<Finding["at"]>) => void;
 }
 
-export function TryForm({ session, base, group, goTo }: Props) {
+export function TryForm({ store, session, base, group, goTo }: Props) {
   const { files } = session.state;
-  const [typed, setTyped] = useState<{ method?: string; path?: string; headers?: string; body?: string; writes?: boolean }>({});
   const [state, setState] = useState<{ tried?: Tried; problem?: string; busy?: boolean; saved?: boolean }>({});
   const own = files[ENDPOINT_FILE] ? endpointName(files[ENDPOINT_FILE]) : { method: "GET", path: "/" };
-  const { method = own.method, path = own.path, headers = "", body = "", writes = false } = typed;
-  const submit = async (e: Event): Promise<void> => {
-    e.preventDefault();
+  const form = useForm(store, "try", { values: { ...own, headers: "", body: "", writes: false } });
+  const submit = async (): Promise<void> => {
+    const { method, path, headers, body, writes } = form.value;
     setState({ busy: true });
     try {
       setState({ tried: await session.try(group, { method, path: path.trim(), headers: headersOf(headers), body, send_writes: writes }) });
@@ -35,6 +39,7 @@ export function TryForm({ session, base, group, goTo }: Props) {
       setState({ problem: err instanceof Error ? err.message : String(err) });
     }
   };
+  const button = { label: state.busy ? "A gateway is trying it…" : "Send to the draft", testid: "try-send", isDisabled: state.busy };
   const { tried } = state;
   const stale = tried?.files !== files;
   const save = (t: Tried): void => {
@@ -45,20 +50,19 @@ export function TryForm({ session, base, group, goTo }: Props) {
   return (
     <details class="try" data-testid="try">
       <summary data-testid="try-open">Try a request</summary>
-      <form class="form" onSubmit={(e) => void submit(e)}>
-        <div class="row">
-          <label class="field">Method<select value={method} onChange={(e) => setTyped({ ...typed, method: e.currentTarget.value })} data-testid="try-method">{METHODS.map((m) => <option key={m}>{m}</option>)}</select></label>
-          <label class="field wide">Path and query<input type="text" value={path} spellcheck={false} onInput={(e) => setTyped({ ...typed, path: e.currentTarget.value })} data-testid="try-path" /></label>
+      <Form form={form} title="Try a request" isUntitled class="" submit={button} action={() => void submit()}>
+        <div class="beside">
+          <Select of={form.field("method")} label="Method" options={named(METHODS)} />
+          <Input of={form.field("path")} label="Path and query" />
         </div>
-        <div class="row">
-          <label class="field wide">Headers, one on each line<textarea rows={3} value={headers} spellcheck={false} placeholder="Authorization: Bearer ${env:TEST_TOKEN}" onInput={(e) => setTyped({ ...typed, headers: e.currentTarget.value })} data-testid="try-headers" /></label>
-          <label class="field wide">Body<textarea rows={3} value={body} spellcheck={false} onInput={(e) => setTyped({ ...typed, body: e.currentTarget.value })} /></label>
+        <div class="beside">
+          <Input of={form.field("headers")} label="Headers, one on each line" rows={3} ifEmpty="" example="Authorization: Bearer ${env:TEST_TOKEN}" />
+          <Input of={form.field("body")} label="Body" rows={3} ifEmpty="" />
         </div>
-        <p class="row">
-          <button type="submit" class="button" disabled={state.busy} data-testid="try-send">{state.busy ? "A gateway is trying it…" : "Send to the draft"}</button>
-          <label><input type="checkbox" checked={writes} onChange={(e) => setTyped({ ...typed, writes: e.currentTarget.checked })} /> Really send writes</label>
-          <span class="aside">A gateway runs the draft in a separate process. The request is audited, and nothing of it is stored.</span>
-        </p>
+        <Checkbox of={form.field("writes")} label="Really send writes" />
+        <p class="aside">A gateway runs the draft in a separate process. The request is audited, and nothing of it is stored.</p>
+      </Form>
+      <div class="form">
         {state.problem && <p class="problem" role="alert" data-testid="try-problem">Not tried: {state.problem}.</p>}
         {tried && <Explanation tried={tried} goTo={stale ? undefined : goTo} />}
         {tried && (
@@ -69,7 +73,7 @@ export function TryForm({ session, base, group, goTo }: Props) {
           </p>
         )}
         {tried?.result.example && !withExample(tried, base) && <Message title="As an item for the endpoint's @examples" message={{ body: tried.result.example }} />}
-      </form>
+      </div>
     </details>
   );
 }

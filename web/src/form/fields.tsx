@@ -17,7 +17,7 @@ export type Options<T extends string = string> = Partial<Record<T, string>>;
 /** Returns options that are their own labels. */
 export const named = (names: readonly string[]): Options => Object.fromEntries(names.map((name) => [name, name]));
 
-interface InputProps extends Props<string> {
+export interface InputProps extends Props<string> {
   /** Says what an empty field stands for. Without it, an empty field is an error. */
   ifEmpty?: string | undefined;
   example?: string | undefined;
@@ -32,6 +32,7 @@ interface InputProps extends Props<string> {
   suggestions?: readonly string[];
   /** Takes the place of submitting the form. */
   onEnter?: () => void;
+  onBlur?: () => void;
 }
 
 function problemOf({ of, ifEmpty, check }: InputProps): string | undefined {
@@ -71,6 +72,7 @@ export function Input(p: InputProps) {
     onInput: (e: { currentTarget: { value: string } }) => type(e.currentTarget.value),
     onChange: () => setTyping(false),
     onKeyDown: press,
+    onBlur: p.onBlur,
   } as const;
   const kind = p.type ? { type: p.type as "time" } : { list: p.suggestions && `${id}-list` };
   return (

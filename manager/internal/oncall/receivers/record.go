@@ -43,7 +43,7 @@ func (s *Store) record(ctx context.Context, old, changed notify.Stored) {
 	}
 	isEdit := old.ID != "" && changed.ID != ""
 	if isEdit && a.URL+a.Key+a.Password != b.URL+b.Key+b.Password {
-		feature.Changed(ctx, "secret", "", "replaced")
+		feature.Changed(ctx, feature.SecretField, "", "replaced")
 	}
 
 	event := api.Event{Kind: events.ReceiverRemoved, Actor: feature.Caller(ctx).Name}
@@ -105,6 +105,6 @@ func (s *Store) recordSettings(ctx context.Context, old, changed settings) {
 		feature.Changed(ctx, "heartbeat", hostOf(old.Watchdog.URL), hostOf(changed.Watchdog.URL))
 	}
 	if old.Watchdog != changed.Watchdog && hostOf(old.Watchdog.URL) == hostOf(changed.Watchdog.URL) {
-		feature.Changed(ctx, "secret", "", "replaced")
+		feature.Changed(ctx, feature.SecretField, "", "replaced")
 	}
 }
