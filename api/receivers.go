@@ -60,6 +60,8 @@ type AlertSettings struct {
 	// LastHeartbeat is when the watchdog last accepted one. HeartbeatError says why the last call failed.
 	LastHeartbeat  time.Time `json:"last_heartbeat,omitzero"`
 	HeartbeatError string    `json:"heartbeat_error,omitempty"`
+	// HeartbeatWithheld says why the manager sends no heartbeats at present, so that the watchdog raises its alarm.
+	HeartbeatWithheld string `json:"heartbeat_withheld,omitempty"`
 	// PageURLFlag and HeartbeatFlag name the flag that decides a setting. It then cannot be changed.
 	PageURLFlag   string `json:"page_url_flag,omitempty"`
 	HeartbeatFlag string `json:"heartbeat_flag,omitempty"`

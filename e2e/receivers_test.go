@@ -104,7 +104,7 @@ func TestAlertsAreSetUpInTheBrowser(t *testing.T) {
 
 			p.click("save-links")
 			p.wait("messages have links", shows("state-links", "Messages link to"))
-			p.typeInto("receiver-heartbeat-url", box.URL+"/watchdog")
+			p.typeInto("heartbeat-url", box.URL+"/watchdog")
 			p.click("save-heartbeat")
 			p.wait("the watchdog accepts a heartbeat", shows("state-heartbeat", "accepted the last one"))
 			c.awaitCLI(0, "No message has been sent to pagerduty", "setup")

@@ -207,6 +207,7 @@ func (p pair) steerBesideAnn() {
 	p.wait("the step has passed", shows("step-0", "promoted by"))
 	p.click("confirm")
 	p.wait("the second click is refused", shows("steer", "ann has already promoted step 1"))
+	p.click("cancel")
 	p.c.shell(3, "no further gate was skipped", "binnacle rollout promote --step 1 "+ro.ID)
 	p.forgive() // the status 409
 

@@ -222,8 +222,7 @@ func checkViews(p *tab, c *cluster, b *backends, ids map[string]string, rollout 
 		{"/clients", shows("Busiest", "127.0.0.1")},
 		{"/objectives", `document.body.textContent.includes('No objective is set')`},
 		{"/consumers", shows("consumer-row-rest", "no verified consumer")},
-		{"/nodes", `document.querySelectorAll('[data-testid^="node-row-"]').length === 4 && document.querySelector('.spark') !== null && ` +
-			`(table => table.scrollWidth <= table.clientWidth)(document.querySelector('.scroll'))`},
+		{"/nodes", `document.querySelectorAll('[data-testid^="node-row-"]').length === 4 && document.querySelector('.spark') !== null`},
 		{at("nodes", ids["gw-1"]), `document.querySelector('[data-testid="ribbon"]') !== null && ` + shows("lease", "expires in 4")},
 		{at("nodes", hostile), shows("unmanaged", "krakend.json")},
 		{"/backends", `document.querySelectorAll('[data-testid^="backend-row-"]').length >= 4`},
@@ -253,6 +252,11 @@ func checkViews(p *tab, c *cluster, b *backends, ids map[string]string, rollout 
 			p.wait(view.path+" is drawn", `document.querySelector('h1') !== null`)
 		} else {
 			p.wait(view.path+" is drawn", settled+` && (`+view.shows+`)`)
+		}
+		if view.path == "/nodes" {
+			if over := eval[int](p, `(box => box.scrollWidth - box.clientWidth)(document.querySelector('.scroll'))`); over > 0 {
+				p.t.Errorf("the table of gateways is %d px too wide", over)
+			}
 		}
 		p.accessible(view.path + ", light")
 		p.theme("dark") // The themes differ only in colors.

@@ -42,6 +42,7 @@ func (m *Manager) openSetup(ctx context.Context) (err error) {
 		Flags:         m.alertFlags(),
 		CompleteURL:   m.prefix.Complete,
 		LastHeartbeat: m.heart.Last,
+		WhyWithheld:   m.heart.WhyWithheld,
 		Managers:      func() []api.Manager { return m.group.Status(nil).Managers },
 		Silence:       m.standby.Explain,
 		Record:        eventsink.Sink{Events: m.events, Log: m.log}.Record,

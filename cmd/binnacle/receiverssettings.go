@@ -64,6 +64,8 @@ func changeAlertSettings(ctx context.Context, c *api.Client, change api.AlertSet
 func printAlertSettings(w io.Writer, s api.AlertSettings) {
 	state := dash
 	switch {
+	case s.HeartbeatWithheld != "":
+		state = "withheld, because " + s.HeartbeatWithheld
 	case s.HeartbeatError != "":
 		state = s.HeartbeatError
 	case !s.LastHeartbeat.IsZero():

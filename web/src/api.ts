@@ -155,6 +155,8 @@ export interface AlertSettings {
   last_heartbeat?: string;
   /** `last_heartbeat` is when the watchdog last accepted one. `heartbeat_error` says why the last call failed. */
   heartbeat_error?: string;
+  /** `heartbeat_withheld` says why the manager sends no heartbeats at present, so that the watchdog raises its alarm. */
+  heartbeat_withheld?: string;
   /** `page_url_flag` and `heartbeat_flag` name the flag that decides a setting. It then cannot be changed. */
   page_url_flag?: string;
   /** `page_url_flag` and `heartbeat_flag` name the flag that decides a setting. It then cannot be changed. */

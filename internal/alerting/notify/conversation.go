@@ -41,6 +41,8 @@ type entry struct {
 	told
 	// Failed is when the receiver first failed while a message of the conversation was due. Any delivery clears it.
 	Failed time.Time `json:"failed,omitzero"`
+	// Next is the alert that fires under the same key, and waits until the receiver has taken the end of this one.
+	Next *api.Alert `json:"next,omitempty"`
 
 	// heldUntil keeps an alert of the last run, or of another manager, firing until a rule confirms it.
 	heldUntil time.Time
@@ -118,6 +120,13 @@ type told struct {
 func (t told) open() bool { return !t.Sent.IsZero() && !t.Closed }
 
 func (e entry) resolved() bool { return !e.Ended.IsZero() }
+
+// hasMissedEnd reports whether the receiver has failed to take the end of an alert. If that alert fires again, it is
+// news, which the open conversation must not swallow. The history decides that for an incident: see isReplaced.
+func (e entry) hasMissedEnd() bool {
+	isOtherHarm := alerting.IncidentOf(e.Alert) == "" || e.Next != nil
+	return e.resolved() && e.open() && !e.Failed.IsZero() && isOtherHarm
+}
 
 // over reports whether the incident has ended. Its alert fires for as long as it can be reopened.
 func (e entry) over() bool { return !e.Incident.Until.IsZero() }

@@ -131,6 +131,27 @@ func TestFiresRepeatsAndResolves(t *testing.T) {
 	})
 }
 
+func TestAnAlertThatReturnsAfterAMissedEndIsNews(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := &hook{}
+		n, _ := start(t, h.options(t))
+		n.Update(down("a"))
+		h.want(t, 0, "firing a")
+		h.answer(http.StatusForbidden)
+		n.Update(nil)
+		h.want(t, 5*time.Minute)
+		n.Update(down("a"))
+		h.want(t, patience+judgeEvery)
+		if got := n.Receivers()[0].Unreached; got != 1 {
+			t.Errorf("%d alerts have reached nobody; want 1", got)
+		}
+		h.answer(0)
+		h.want(t, 2*maxPause, "resolved a")
+		n.Update(down("a"))
+		h.want(t, 0, "firing a")
+	})
+}
+
 func TestChatHearsOfOneCauseOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		chat, program := &hook{}, &hook{}

@@ -50,8 +50,9 @@ func (q queue) update(alerts []api.Alert, format string, now time.Time) (dropped
 	}
 	var resolved []string
 	for key, e := range q {
-		a, fires := firing[key]
-		fires = fires && !e.hasEased(a) && !e.isSucceededBy(groups[key]) && !(e.isReplaced && e.open())
+		a, hasAlert := firing[key]
+		endsFirst := (e.isReplaced && e.open()) || e.hasMissedEnd()
+		fires := hasAlert && !e.hasEased(a) && !e.isSucceededBy(groups[key]) && !endsFirst
 		switch {
 		case fires && !e.open() && !slices.Contains(groups[key], groupOf(e.Alert)): // What it was told is of another group.
 			*e = entry{Alert: a, told: told{Sent: e.Sent, Closed: e.Closed, Shared: e.Shared}, queued: now}
@@ -62,6 +63,11 @@ func (q queue) update(alerts []api.Alert, format string, now time.Time) (dropped
 			e.Alert, e.heldUntil = a, time.Time{}
 		case !e.resolved() && !now.Before(e.heldUntil):
 			e.Ended = now
+		}
+		if hasAlert && e.resolved() {
+			e.Next = &a
+		} else if !now.Before(e.heldUntil) {
+			e.Next = nil
 		}
 		delete(firing, key)
 		if e.resolved() {

@@ -80,26 +80,39 @@ func (r *receiver) mayBeBehind() bool {
 func (r *receiver) standing(ro role, now time.Time) standing {
 	s := standing{owed: map[subject]entry{}, taken: map[subject]bool{}}
 	for _, e := range r.merged().entries {
+		fires := !e.resolved()
 		r.lookUp(e)
-		// After a restart, an incident waits for traffic that confirms it. What was owed before is owed meanwhile.
-		if e.isCovered && !e.Failed.IsZero() && alerting.IncidentOf(e.Alert) != "" {
-			e.muted = false
+		if fires && e.isReplaced { // The queue learns that only at the next attempt.
+			e.Next = new(e.Alert)
 		}
-		n := notice{*e, e.next(r.target.format, r.opts.Repeat, now)}
-		waits := n.step != "" && r.speaks(ro, e)
-		if waits && !e.Failed.IsZero() && (s.failsSince.IsZero() || e.Failed.Before(s.failsSince)) {
-			s.failsSince = e.Failed
-		}
-		for _, about := range e.subjects() {
-			switch isUrgent := n.isUrgent(); {
-			case isUrgent && waits:
-				s.owed[about] = *e
-			case !isUrgent && e.open() && e.Worst == api.Critical:
-				s.taken[about] = true
-			}
+		s.add(r, ro, e, now)
+		if e.resolved() && e.Next != nil { // The next conversation waits for the end of this one.
+			next := &entry{Alert: *e.Next, Failed: e.Failed}
+			r.lookUp(next)
+			s.add(r, ro, next, now)
 		}
 	}
 	return s
+}
+
+func (s *standing) add(r *receiver, ro role, e *entry, now time.Time) {
+	// After a restart, an incident waits for traffic that confirms it. What was owed before is owed meanwhile.
+	if e.isCovered && !e.Failed.IsZero() && alerting.IncidentOf(e.Alert) != "" {
+		e.muted = false
+	}
+	n := notice{*e, e.next(r.target.format, r.opts.Repeat, now)}
+	waits := n.step != "" && r.speaks(ro, e)
+	if waits && !e.Failed.IsZero() && (s.failsSince.IsZero() || e.Failed.Before(s.failsSince)) {
+		s.failsSince = e.Failed
+	}
+	for _, about := range e.subjects() {
+		switch isUrgent := n.isUrgent(); {
+		case isUrgent && waits:
+			s.owed[about] = *e
+		case !isUrgent && e.open() && !e.resolved() && e.Worst == api.Critical:
+			s.taken[about] = true
+		}
+	}
 }
 
 // standsIn reports whether people hear in other words of an alert that a program is owed. Programs get each alert,

@@ -123,5 +123,8 @@ func (r Reply) Explain(quote func(words string) string) string {
 	if reason := cmp.Or(quoted, reasonOf(r.words)); reason != "" {
 		return text + ": " + reason
 	}
+	if r.StatedStatus != r.Status {
+		return text + ": " + strings.TrimSpace(fmt.Sprintf("%d %s", r.StatedStatus, http.StatusText(r.StatedStatus)))
+	}
 	return text
 }

@@ -33,6 +33,7 @@ func TestRefusals(t *testing.T) {
 	}
 	const throttled = "Webhook message delivery failed with error: Microsoft Teams endpoint returned HTTP error 429"
 	f(200, throttled, 429, "but a refusal: "+throttled, "it gets too many messages")
+	f(200, "Microsoft Teams endpoint returned HTTP error 413", 413, "HTTP error 413", "a refusal: 413 Request Entity Too Large")
 	f(200, `{"ok":false,"error":"not_authed"}`, 200, ": not_authed", "the token or the login is missing or wrong")
 	f(200, `{"success":false}`, 200, `: {"success":false}`, "200 OK, but a refusal")
 	f(200, "OK (not found)", 200, ": OK (not found)", "does not know this check")

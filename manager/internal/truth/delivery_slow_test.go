@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
@@ -35,7 +36,7 @@ func onInternet(n *internet) func(*manager) {
 				Leads: m.state.Leads, CutOffSince: func() time.Time { return time.Time{} },
 			})
 			store, err := receivers.Open(ctx, receivers.Options{
-				State: m.state, Notifier: m.oncall.Notifier, LastHeartbeat: heart.Last, Log: m.log,
+				State: m.state, Notifier: m.oncall.Notifier, LastHeartbeat: heart.Last, WhyWithheld: heart.WhyWithheld, Log: m.log,
 				CompleteURL: func(address string) string { return address },
 				Managers:    func() []api.Manager { return nil },
 				Record:      func(context.Context, api.Event) {},
@@ -258,9 +259,49 @@ func TestTheHeartbeatResumes(t *testing.T) {
 				fail(3 * time.Minute)
 				c.want("the heartbeats before", fail(2*time.Minute), 0)
 				c.want("the critical alerts that have reached nobody", c.stateOf(dead).Unreached, 1)
+				c.want("why the heartbeat is withheld", call[api.AlertSettings](c.manager, "getAlertSettings", nil).HeartbeatWithheld,
+					"a critical alert has reached nobody for two minutes")
 				remedy(c, n)
 				fail(80 * sec)
 				c.want("the heartbeats after", fail(3*time.Minute), 3)
+			})
+		})
+	}
+}
+
+// A receiver that dies during an outage is still owed its end when the next one begins.
+func TestADeadReceiverHasTakenNoLaterOutage(t *testing.T) {
+	for format, restarts := range map[string]bool{"slack": true, "pagerduty": false, "json": true} {
+		t.Run(format, func(t *testing.T) {
+			n := new(internet)
+			dying, other := n.add(format), n.add("ntfy")
+			inCompany(t, onInternet(n), func(c *company) {
+				ofStaging := other.settings()
+				ofStaging.Environments = []string{"staging"}
+				call[api.Receiver](c.manager, "addReceiver", dying.settings())
+				call[api.Receiver](c.manager, "addReceiver", ofStaging)
+				c.setHeartbeat()
+				fail := func(d time.Duration) (beats int) {
+					from := time.Now()
+					c.failFor(d, unavailable, slices.Repeat([]*stockGateway{c.billing}, 6)...)
+					return n.beatsIn(from, time.Now())
+				}
+				c.serveFor(5*time.Minute, c.billing)
+				fail(2 * time.Minute)
+				dying.set(func() { dying.throttles = math.MaxInt })
+				c.serveFor(20*time.Minute, c.billing)
+				fail(2 * time.Minute)
+				if restarts {
+					c.restart()
+				}
+				fail(time.Minute)
+				c.want("the heartbeats in the second outage", fail(3*time.Minute), 0)
+
+				dying.set(func() { dying.throttles = 0 })
+				fail(2 * time.Minute)
+				told := slices.Compact(only(statesOf(dying.heard("/parcels")), func(state string) bool { return state != "WARNING" }))
+				c.want("the messages", told, []string{"CRITICAL", "RESOLVED", "CRITICAL"})
+				c.want("the heartbeats after the repair", fail(2*time.Minute), 2)
 			})
 		})
 	}

@@ -69,6 +69,7 @@ export function Heartbeat({ store, settings, now }: Props) {
 
 function HeartbeatState({ settings: s, now }: Omit<Props, "store">) {
   if (!s.heartbeat_host) return <>Nobody notices if this manager dies.</>;
+  if (s.heartbeat_withheld) return <span class="tone-warn">{`It is withheld, because ${s.heartbeat_withheld}.`}</span>;
   if (s.heartbeat_error)
     return <span class="tone-warn">{`${s.heartbeat_host} did not accept the last one: ${s.heartbeat_error}.`}</span>;
   if (!s.last_heartbeat) return <>{s.heartbeat_host} has not had one yet.</>;
@@ -111,7 +112,6 @@ function Setting({ store, settings, form, title, flag, state, change, removal, c
     <Form
       form={form}
       title={title}
-
       isOpened={isWanted}
       done={() => "Saved."}
       {...(isEditable && { submit: { label: "Save", testid: `save-${form.id}` }, action: patch(change) })}

@@ -54,7 +54,7 @@ function nodeColumns(now: number, incidents: readonly Incident[], traffic: Colum
         </>
       ),
     },
-    { key: "group", label: "Service", sort: (n) => n.service || n.group, cell: (n) => n.service || n.group || NONE },
+    { key: "group", label: "Service", sort: (n) => n.service || n.group, cell: (n) => <span class="name short">{n.service || n.group || NONE}</span> },
     { key: "revision", label: "Revision", sort: (n) => n.ledger?.applied?.number, raw: (n) => n.ledger?.applied?.number, cell: (n) => <span class={revisionOf(n).off ? "tone-warn" : undefined}>{revisionOf(n).text}</span> },
     { key: "address", label: "Address", minor: true, least: true, sort: (n) => n.address, cell: (n) => n.address || NONE },
     ...traffic,
@@ -70,7 +70,7 @@ function nodeColumns(now: number, incidents: readonly Incident[], traffic: Colum
 
 /** Adds what each node runs and, if any has one, its certificate that expires first. */
 function withInventory(columns: Column<Node>[], nodes: readonly Node[], now: number): Column<Node>[] {
-  const version: Column<Node> = { key: "version", label: "Version", minor: true, sort: (n) => n.version, cell: (n) => <span title={buildOf(n)}>{n.version || NONE}</span> };
+  const version: Column<Node> = { key: "version", label: "Version", minor: true, sort: (n) => n.version, cell: (n) => <span class="name short" title={buildOf(n)}>{n.version || NONE}</span> };
   if (!nodes.some((n) => n.certificates?.length)) return [...columns, version];
   return [...columns, version, {
     key: "certificate", label: "Certificate", title: "time until the first certificate expires", sort: (n) => parseTime(n.certificates?.[0]?.expires),

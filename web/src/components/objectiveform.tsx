@@ -140,7 +140,6 @@ export function ObjectiveForm({ store, now }: { store: Store; now: number }) {
         isUntitled
         class=""
         isOpened={isChange}
-
         submit={{ label: "Try on the last 30 days", testid: "try-objective" }}
         action={() => tryOut(draft)}
       >

@@ -65,7 +65,6 @@ export function ReceiverForm({ store, edited, onClose }: { store: Store; edited?
     <Form
       form={form}
       title={edited ? `Change ${edited.name}` : "Add a receiver"}
-
       isOpened
       submit={{ label: "Save", testid: "receiver-save" }}
       action={{ ...save, lookup: saved }}

@@ -228,6 +228,13 @@ func (h *Heart) setWithheld(reason obstacle) {
 	h.withheld = reason
 }
 
+// WhyWithheld says why no heartbeats are sent at present, or returns "".
+func (h *Heart) WhyWithheld() string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return string(h.withheld)
+}
+
 func (h *Heart) attention([]api.Node) (lines []api.Trouble) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

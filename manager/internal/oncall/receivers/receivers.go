@@ -49,6 +49,8 @@ type Options struct {
 	CompleteURL func(string) string
 	// LastHeartbeat returns the outcome of the last call to the present watchdog.
 	LastHeartbeat func() lastcall.Outcome
+	// WhyWithheld says why that watchdog gets no calls at present, or returns "".
+	WhyWithheld func() string
 	// Managers returns those of the group.
 	Managers func() []api.Manager
 	// Silence says why a restored manager uses no receiver, or returns "".

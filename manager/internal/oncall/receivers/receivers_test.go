@@ -38,6 +38,7 @@ func openLab(t *testing.T, store *state.Store, flags Flags) *lab {
 		State: store, Notifier: n, Flags: flags, Log: testkit.Log(t),
 		CompleteURL:   func(address string) string { return address },
 		LastHeartbeat: func() lastcall.Outcome { return lastcall.Outcome{} },
+		WhyWithheld:   func() string { return "" },
 		Managers:      func() []api.Manager { return l.managers },
 		Record:        func(_ context.Context, e api.Event) { l.events = append(l.events, e.Kind) },
 	})

@@ -82,6 +82,7 @@ func (s *Store) Settings() api.AlertSettings {
 	if shown.HeartbeatHost != "" {
 		last := s.o.LastHeartbeat()
 		shown.LastHeartbeat, shown.HeartbeatError = last.Accepted, last.Error
+		shown.HeartbeatWithheld = s.o.WhyWithheld()
 	}
 	return shown
 }
