@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
 
 	"github.com/binnacle-project/binnacle/api"
@@ -77,6 +78,12 @@ func (f formLab) loseNextResponse() {
 	}))(window.fetch.bind(window))`)
 }
 
+// pressEnter sends one event, as a keyboard does. KeyEvent sends the character apart, where no page can prevent it.
+func (f formLab) pressEnter() {
+	enter := input.DispatchKeyEventParams{Type: "keyDown", Key: "Enter", Text: "\r", WindowsVirtualKeyCode: 13}
+	must(chromedp.Call(f.ctx, input.DispatchKeyEvent, enter))
+}
+
 func (f formLab) awaitConflict(outcome string) {
 	f.t.Helper()
 	f.wait("the form names who has changed it", shows(outcome, "Not saved: ")+" && "+shows(outcome, "ann"))
@@ -90,7 +97,8 @@ func (f formLab) changeReceiverTogether() {
 	f.wait("an exclusion is told in words", shows("card-ops", "all environments except staging"))
 	f.click("edit-ops")
 	f.click("receiver-services-other")
-	f.do(chromedp.KeyEvent("blog\r"))
+	f.do(chromedp.KeyEvent("blog"))
+	f.pressEnter()
 	f.wait("Enter adds the name", holds("receiver-services-other", "")+" && !"+lacks("receiver-services-blog"))
 
 	f.ann("receivers", "edit", "ops", "--services", "shop,billing", "--severity", "critical")

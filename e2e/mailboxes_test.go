@@ -52,6 +52,7 @@ func TestStoredMailboxesHearOfAnOutageAndItsEnd(t *testing.T) {
 			for isTold := false; !isTold; {
 				select {
 				case m := <-server.Mails:
+					t.Logf("%s has got: %s", name, m.Body)
 					isTold = strings.HasPrefix(m.Body, state) && strings.Contains(m.Body, "GET /orders")
 				case <-time.After(4 * time.Minute): // An all-clear waits for 90 s.
 					t.Fatalf("%s has got no mail with %s", name, state)
@@ -61,6 +62,6 @@ func TestStoredMailboxesHearOfAnOutageAndItsEnd(t *testing.T) {
 	}
 	backend.set(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) })
 	await("CRITICAL")
-	backend.set(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("{}")) })
+	backend.set(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(`{"orders": [1, 2, 3]}`)) })
 	await("RESOLVED")
 }

@@ -223,6 +223,7 @@ func checkViews(p *tab, c *cluster, b *backends, ids map[string]string, rollout 
 		{"/objectives", `document.body.textContent.includes('No objective is set')`},
 		{"/consumers", shows("consumer-row-rest", "no verified consumer")},
 		{"/nodes", `document.querySelectorAll('[data-testid^="node-row-"]').length === 4 && document.querySelector('.spark') !== null`},
+		{"/nodes?service=default", `document.querySelectorAll('[data-testid^="node-row-"]').length === 3 && document.querySelector('.spark') !== null`},
 		{at("nodes", ids["gw-1"]), `document.querySelector('[data-testid="ribbon"]') !== null && ` + shows("lease", "expires in 4")},
 		{at("nodes", hostile), shows("unmanaged", "krakend.json")},
 		{"/backends", `document.querySelectorAll('[data-testid^="backend-row-"]').length >= 4`},
@@ -253,7 +254,7 @@ func checkViews(p *tab, c *cluster, b *backends, ids map[string]string, rollout 
 		} else {
 			p.wait(view.path+" is drawn", settled+` && (`+view.shows+`)`)
 		}
-		if view.path == "/nodes" {
+		if view.path == "/nodes?service=default" {
 			if over := eval[int](p, `(box => box.scrollWidth - box.clientWidth)(document.querySelector('.scroll'))`); over > 0 {
 				p.t.Errorf("the table of gateways is %d px too wide", over)
 			}

@@ -31,7 +31,11 @@ export interface FormProps {
 export function Form(p: FormProps) {
   const { form, action, submit } = p;
   const isBusy = form.doing?.state === "running";
-  useEffect(() => (p.isOpened && form.element.current ? bringIntoView(form.element.current) : undefined), [p.isOpened]);
+  // A later effect would take the focus from a field that somebody has chosen meanwhile.
+  useLayoutEffect(
+    () => (p.isOpened && form.element.current ? bringIntoView(form.element.current) : undefined),
+    [p.isOpened],
+  );
   const onSubmit = async (e: Event): Promise<void> => {
     e.preventDefault();
     e.stopPropagation(); // A dialog can stand within another form.
