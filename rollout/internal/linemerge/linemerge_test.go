@@ -26,3 +26,15 @@ func TestRebase(t *testing.T) {
 	f("ae", "abcde", "abXde", "both have changed line 3")
 	f("abY", "ab", "abX", "both have changed line 3")
 }
+
+func FuzzRebase(f *testing.F) {
+	f.Add("a\nb\nZ", "a\nb\nc", "X\nb\nc")
+	f.Fuzz(func(t *testing.T, text, before, after string) {
+		_, _ = Rebase(text, before, after) // It must not panic.
+		for _, c := range [][4]string{{before, before, after, after}, {after, before, after, after}, {text, before, before, text}} {
+			if got, err := Rebase(c[0], c[1], c[2]); got != c[3] || err != nil {
+				t.Errorf("Rebase(%q): got %q, %v; want %q", c[:3], got, err, c[3])
+			}
+		}
+	})
+}

@@ -33,3 +33,18 @@ func TestRebase(t *testing.T) {
 	f(`{'a': [1, 3]}`, `{'a': [1]}`, `{'a': [1, 2]}`, `both have changed "a"`)
 	f(`<('/z')>`, `<('/a', 't': 1)>`, `<('/a', 't': 2)>`, `both have changed "endpoints > GET /a"`)
 }
+
+func FuzzRebase(f *testing.F) {
+	f.Add(`{"a": 1, "endpoints": [{"endpoint": "/z"}]}`, `{"a": 1, "endpoints": []}`, `{"endpoints": [{"endpoint": "/a"}], "b": {}}`)
+	f.Fuzz(func(t *testing.T, config, before, after string) {
+		merged, err := Rebase([]byte(config), []byte(before), []byte(after))
+		if err != nil {
+			return
+		}
+		// A push is known to have a draft by this.
+		again, err := Rebase(merged, []byte(before), []byte(after))
+		if err != nil || string(again) != string(merged) {
+			t.Errorf("got %s, %v the second time; want %s", again, err, merged)
+		}
+	})
+}
