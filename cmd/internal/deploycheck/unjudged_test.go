@@ -22,6 +22,7 @@ func TestTheLastLineClaimsOnlyWhatWasJudged(t *testing.T) {
 	const unjudged = "what could be judged is harmless; 1 change was not judged, and reaches "
 	for _, c := range []struct{ old, edited, want string }{
 		{`"/a",`, `"/a", "timeout": "1m",`, "no harm was found"},
+		{`"/b",`, `"/b", "extra_config": {"qos/ratelimit/router": {"max_rate": 1}},`, unjudged + "1 endpoint with 20 requests in the stored traffic"},
 		{`"/y"`, `"/z"`, unjudged + "1 endpoint with 20 requests in the stored traffic"},
 		{`http://shop`, `http://store`, unjudged + "2 endpoints with 1,020 requests in the stored traffic"},
 		{`"/a",`, `"/a", "extra_config": {"auth/validator": {"alg": "RS256", "jwk_url": "https://id.test"}},`, unjudged + "1 endpoint with 1,000 requests in the stored traffic"},

@@ -81,6 +81,8 @@ var rules = []rule{
 	{holdsFor: all, service: (*finder).methods},
 	{holdsFor: all, service: (*finder).routes},
 	{holdsFor: all, service: (*finder).serviceDurations},
+	{holdsFor: all, service: (*finder).blockDurations},
+	{holdsFor: krakend, service: (*finder).periods},
 	{holdsFor: all, service: (*finder).serviceLimits},
 	{holdsFor: all, service: (*finder).origins},
 	{holdsFor: krakend, service: (*finder).telemetry},

@@ -76,6 +76,7 @@ func TestFind(t *testing.T) {
 		{`"idle_timeout": "1m"`, `"idle_timeout": ""`, krakend, mistakes.Broken, "does not start"},
 		{`"idle_timeout": "1m"`, `"idle_timeout": 60`, all, mistakes.Suspect, "needs a unit"},
 		{`"every": "1m"`, `"every": "60"`, krakend, mistakes.Suspect, "needs a unit"},
+		{`"allow_methods"`, `"max_age": "3600", "allow_methods"`, all, mistakes.Suspect, "needs a unit"},
 		{`["10.0.0.0/8"]`, `"10.0.0.0/8"`, krakend, mistakes.Suspect, "trusted_proxies of router has the wrong type"},
 		{`["a", "b"]`, `["a"]`, all, mistakes.Broken, "two args"},
 		{`period": 10`, `period": "10s"`, krakend, mistakes.Broken, "stops exporting"},

@@ -87,36 +87,54 @@ func (s *shape) mistyped(value any) (keys []string, isFound bool) {
 	return nil, false
 }
 
-// durationKeys has the keys of blocks that take a duration with its unit.
-var durationKeys = map[string][]string{
-	effective.ValidatorBlock:     {"leeway", "failed_jwk_key_cooldown"},
-	effective.CORSBlock:          {"max_age"},
-	effective.EndpointLimitBlock: {"every", "cleanup_period"},
-	effective.BackendLimitBlock:  {"every"},
-}
+// durationKeys has the keys of blocks that take a duration with its unit. So does periodKeys, but binnacle-gateway
+// refuses a file in which those lack one.
+var (
+	durationKeys = map[string][]string{
+		effective.ValidatorBlock:     {"leeway", "failed_jwk_key_cooldown"},
+		effective.CORSBlock:          {"max_age"},
+		effective.EndpointLimitBlock: {"cleanup_period"},
+	}
+	periodKeys = map[string][]string{effective.EndpointLimitBlock: {"every"}, effective.BackendLimitBlock: {"every"}}
+)
 
 // ownRules lists the blocks whose wrong types have a rule that knows their effect.
 var ownRules = []string{effective.ValidatorBlock, effective.ConditionsBlock, effective.TelemetryBlock}
 
-func (f *finder) wrongTypes() {
-	f.unreadable(nil, f.File.Settings, shapes()["service_extra"])
+// eachOwner calls a function for the service, each endpoint and each backend, with the name of its blocks' shape.
+func (f *finder) eachOwner(do func(e *effective.Endpoint, owner effective.Settings, shapeName string)) {
+	do(nil, f.File.Settings, "service_extra")
 	for _, e := range f.File.Endpoints {
-		f.unreadable(e, e.Settings, shapes()["endpoint_extra"])
+		do(e, e.Settings, "endpoint_extra")
 		for _, c := range e.Calls {
-			f.unreadable(e, c.Settings, shapes()["backend_extra"])
+			do(e, c.Settings, "backend_extra")
 		}
 	}
 }
 
-func (f *finder) unreadable(e *effective.Endpoint, owner effective.Settings, extra *shape) {
-	for _, name := range slices.Sorted(maps.Keys(owner.Blocks)) {
-		pointer := owner.PointerTo(name)
-		for _, key := range durationKeys[name] {
-			text, _ := settingsOf(owner, name)[key].(string)
-			if _, err := time.ParseDuration(text); err != nil && text != "" && !effective.HasReference(text) {
-				f.say(Suspect, e, pointer+"/"+key, `KrakenD cannot read %s of %s, and takes its default; a duration needs a unit, as in "30s"`, key, name)
+func (f *finder) blockDurations() { f.withoutUnits(durationKeys) }
+func (f *finder) periods()        { f.withoutUnits(periodKeys) }
+
+func (f *finder) withoutUnits(keys map[string][]string) {
+	const sentence = `the gateway cannot read %s of %s, and takes its default; a duration needs a unit, as in "30s"`
+
+	f.eachOwner(func(e *effective.Endpoint, owner effective.Settings, _ string) {
+		for _, name := range slices.Sorted(maps.Keys(keys)) {
+			for _, key := range keys[name] {
+				text, _ := settingsOf(owner, name)[key].(string)
+				if _, err := time.ParseDuration(text); err != nil && text != "" && !effective.HasReference(text) {
+					f.say(Suspect, e, owner.PointerTo(name)+"/"+key, sentence, key, name)
+				}
 			}
 		}
+	})
+}
+
+func (f *finder) wrongTypes() { f.eachOwner(f.unreadable) }
+
+func (f *finder) unreadable(e *effective.Endpoint, owner effective.Settings, shapeName string) {
+	extra := shapes()[shapeName]
+	for _, name := range slices.Sorted(maps.Keys(owner.Blocks)) {
 		keys, isFound := extra.Properties[name].mistyped(owner.Blocks[name])
 		if !isFound || slices.Contains(ownRules, name) || krakendfile.MeansOff(owner.Blocks[name]) {
 			continue
@@ -128,6 +146,6 @@ func (f *finder) unreadable(e *effective.Endpoint, owner effective.Settings, ext
 		if name == effective.RouterBlock {
 			effect = "most of that block"
 		}
-		f.say(Suspect, e, pointer, "%s has the wrong type, so KrakenD can ignore %s", what, effect)
+		f.say(Suspect, e, owner.PointerTo(name), "%s has the wrong type, so KrakenD can ignore %s", what, effect)
 	}
 }

@@ -131,7 +131,7 @@ func TestBetween(t *testing.T) {
 	// The gateway decides which blocks run.
 	toService := []string{`"qos/ratelimit/router"`, `"@was"`, `"router"`, `"qos/ratelimit/service": {"client_max_rate": 5, "strategy": "ip"}, "router"`}
 	f(stock, "limit_lost POST /a; block_ignored qos/ratelimit/service", toService...)
-	f(effective.Enterprise, "changed service; block_ignored qos/ratelimit/service; not_judged service; changed POST /a", toService...)
+	f(effective.Enterprise, "not_judged service; block_ignored qos/ratelimit/service; not_judged service; changed POST /a", toService...)
 	toOldName := []string{`"qos/ratelimit/router"`, `"github.com/devopsfaith/krakend-ratelimit/juju/router"`}
 	f(stock, "limit_lost POST /a; block_ignored github.com/devopsfaith/krakend-ratelimit/juju/router", toOldName...)
 	f(effective.Binnacle, "", toOldName...)

@@ -136,7 +136,7 @@ func (c *comparison) forgeries(p Pair, identities map[identityHeader]bool) {
 				text := phrase("no longer sets %s from the token at @, but still forwards it, so clients can choose its value", shown(name))
 				c.add(p.Is, api.ImpactProtectionLost, name, text)
 			case claim != wasClaimed[name]:
-				c.add(p.Is, Changed, "", phrase("puts the claim %s in place of %s into %s at @", shown(claim), shown(wasClaimed[name]), shown(name)))
+				c.add(p.Is, NotJudged, "", phrase("puts the claim %s in place of %s into %s at @", shown(claim), shown(wasClaimed[name]), shown(name)))
 			}
 		}
 		for _, name := range slices.Sorted(maps.Keys(isClaimed)) {

@@ -57,8 +57,9 @@ func (c *comparison) compareLimits(e *effective.Endpoint, whose string, was, is 
 
 // compareLimit compares a limit with its predecessor, which is the zero value if there was none.
 func (c *comparison) compareLimit(e *effective.Endpoint, name string, was, is effective.Limit) {
-	// A client's limit answers with 429, which the verdict on a deploy counts as a rejection.
-	stricter := Changed
+	// No stored traffic shows how many requests come at once. Only a client's limit answers with 429, which the
+	// verdict on a deploy counts as a rejection.
+	stricter := NotJudged
 	if name == effective.ClientLimit && e != nil {
 		stricter = api.ImpactEndpointRestricted
 	}
