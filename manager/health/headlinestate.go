@@ -60,6 +60,12 @@ func (s *service) isSilent() bool {
 	return count.serving+count.unmanaged+count.drained == 0
 }
 
+// predatesManager reports whether all its gateways fell silent before the manager started.
+func (s *service) predatesManager() bool {
+	isHeard := func(n api.Node) bool { return !s.seen.predatesManager(&n) }
+	return len(s.gateways) > 0 && !slices.ContainsFunc(s.gateways, isHeard)
+}
+
 // minuteOf returns the service's part of the traffic by group. It returns nil if that is not known.
 func (s *service) minuteOf(list *api.TrafficList) *api.LastMinute {
 	if list == nil || s.isLate || s.isSilent() || s.seen.StoresNothing {

@@ -28,8 +28,10 @@ const (
 
 // Seen is what is judged: the cluster of one moment.
 type Seen struct {
-	Now   time.Time
-	Nodes []api.Node
+	Now time.Time
+	// Started is when the manager started.
+	Started time.Time
+	Nodes   []api.Node
 	// Rollouts are all that are known, newest last.
 	Rollouts []api.Rollout
 	License  api.LicenseSummary
@@ -178,6 +180,14 @@ var conditionWords = map[string]struct {
 	api.CondRevocationsUnsaved: {api.Warning, "has been unable to save revocations"},
 }
 
+const unheard = "has not reported since the manager started"
+
+// predatesManager reports whether the silence of an unmanaged gateway began before the manager's start. It may have been
+// sending all that time.
+func (s *Seen) predatesManager(n *api.Node) bool {
+	return !n.Managed && n.State != api.Alive && n.StateSince.Before(s.Started)
+}
+
 func hasAliveNode(s *Seen, g binnacle.Group) bool {
 	return slices.ContainsFunc(s.Nodes, func(n api.Node) bool { return n.Group == g && n.State == api.Alive })
 }
@@ -192,6 +202,8 @@ func nodeLines(n *api.Node, s *Seen, rollouts []api.Rollout) (out []line) {
 		}})
 	}
 	switch {
+	case s.predatesManager(n):
+		add("state", api.Info, n.StateSince, "is unmanaged and "+unheard, "")
 	case !n.Managed && n.State != api.Alive: // replicas come and go, and a silent group has an incident
 		add("state", api.Info, n.StateSince, "is unmanaged and has stopped sending telemetry", "")
 	case condition(n, api.CondNotPolling) != nil && n.State != api.Down: // said below

@@ -68,7 +68,7 @@ func (a API) seen(ctx context.Context, c api.Cluster, nodes []api.Node) *health.
 		limits = a.Limits()
 	}
 	seen := &health.Seen{
-		Now: time.Now(), Nodes: nodes, Rollouts: rollouts, License: c.License,
+		Now: time.Now(), Started: a.Started, Nodes: nodes, Rollouts: rollouts, License: c.License,
 		Managers: slices.Concat(a.Troubles(nodes), a.unknownTroubles(), a.refusedTroubles(), limits), CutOff: a.CutOffSince(), Alerts: a.Alerts(), Remotes: c.Remotes, Incidents: a.Incidents(),
 	}
 	if a.Senders != nil {
