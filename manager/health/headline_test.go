@@ -87,6 +87,10 @@ func TestHeadlineOfTheTraffic(t *testing.T) {
 			Seen{Nodes: []api.Node{node("a", ofShop, in(api.Down, "", time.Minute))}}, minuteOf(840, 0, 0),
 			"shop is not reporting, so its traffic is unknown.",
 		},
+		"silence from before the manager": {
+			Seen{Started: now, Nodes: []api.Node{node("a", ofShop, unmanaged, in(api.Down, "", time.Minute))}}, minuteOf(840, 0, 0),
+			"shop has not reported since the manager started, so its traffic is unknown.",
+		},
 		"late counts": {
 			with(api.Trouble{Key: "counts/unmanaged/late", Severity: api.Info}), minuteOf(840, 0, 0),
 			"shop reports late, so its traffic of the last minute is not known.",

@@ -33,7 +33,7 @@ func (s *service) trafficSentence(lastMinute *api.TrafficList) []api.Phrase {
 	case s.isSilent() && s.whyUnavailable() != "":
 		return append(phrases, api.Phrase{Text: servesNothing, Severity: api.Critical, Link: "/nodes"}, api.Phrase{Text: ": " + s.whyUnavailable() + "."})
 	case s.predatesManager():
-		return unknown(unheard+", so its traffic is unknown", "it "+unheard)
+		return unknown(notSinceStart+", so its traffic is unknown", "it "+notSinceStart)
 	case s.isSilent():
 		return unknown("is not reporting, so its traffic is unknown", "no gateway reports its traffic")
 	case s.seen.StoresNothing:

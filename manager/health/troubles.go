@@ -180,7 +180,7 @@ var conditionWords = map[string]struct {
 	api.CondRevocationsUnsaved: {api.Warning, "has been unable to save revocations"},
 }
 
-const unheard = "has not reported since the manager started"
+const notSinceStart = "has not reported since the manager started"
 
 // predatesManager reports whether the silence of an unmanaged gateway began before the manager's start. It may have been
 // sending all that time.
@@ -203,7 +203,7 @@ func nodeLines(n *api.Node, s *Seen, rollouts []api.Rollout) (out []line) {
 	}
 	switch {
 	case s.predatesManager(n):
-		add("state", api.Info, n.StateSince, "is unmanaged and "+unheard, "")
+		add("state", api.Info, n.StateSince, "is unmanaged and "+notSinceStart, "")
 	case !n.Managed && n.State != api.Alive: // replicas come and go, and a silent group has an incident
 		add("state", api.Info, n.StateSince, "is unmanaged and has stopped sending telemetry", "")
 	case condition(n, api.CondNotPolling) != nil && n.State != api.Down: // said below
