@@ -90,6 +90,7 @@ func TestBetween(t *testing.T) {
 
 	// What backends get.
 	f(stock, "protection_lost POST /a", `[["sub", "x-user"]]`, `[]`)
+	f(stock, "not_judged POST /a", `[["sub", "x-user"]]`, `[["email", "x-user"]]`)
 	f(stock, "widened GET /open; protection_lost GET /open", `"/open",`, `"/open", "input_headers": ["*"],`)
 	f(stock, "forwarding_lost POST /a", `"url_pattern": "/2"`, `"url_pattern": "/2", "input_headers": ["*"]`)
 	f(stock, "changed GET /open; widened GET /open", `"/open",`, `"/open", "input_headers": ["Accept"],`)
