@@ -81,11 +81,13 @@ func TestAPagerOpensAndClosesEachPage(t *testing.T) {
 		n.Update([]api.Alert{alert("warning", "5 fail"), alert("critical", "5 fail")})
 		p.want(t, 0, 1, "5 fail")
 
-		// The first request has arrived without a response, and the figures change before the next.
+		// The first request has arrived without a response, and the figures change before one is answered.
+		// A receiver begins with its stored queue, so the service must not answer until the update is in.
 		stop()
-		p.answer(http.StatusOK)
 		n, stop = start(t, o)
 		n.Update([]api.Alert{alert("warning", "9 fail"), alert("critical", "9 fail")})
+		synctest.Wait()
+		p.answer(http.StatusOK)
 		p.want(t, time.Minute, 2, "9 fail")
 
 		// Another manager takes over.
