@@ -66,6 +66,17 @@ const (
 // ErasesHistory reports whether the gap can have taken all that is known of a gateway in its time.
 func (c GapCause) ErasesHistory() bool { return c == GapRestored || c == GapDamaged }
 
+// Certainty says how a count can differ from the true one. That of an exact count is empty.
+type Certainty string
+
+// The certainties of counts that are not exact.
+const (
+	// AtLeast means that some requests may be uncounted.
+	AtLeast Certainty = "at_least"
+	// About means that the count may be too high or too low.
+	About Certainty = "about"
+)
+
 // Period is the range that some counts cover.
 type Period struct {
 	Since time.Time `json:"since"`

@@ -63,6 +63,8 @@ type TrafficList struct {
 	Until time.Time `json:"until"`
 	// DataSince is set if the range begins before the first stored export of the selected gateways, and is the time of that.
 	DataSince time.Time `json:"data_since,omitzero"`
+	// Partial says that a part of the range is not stored or lacks requests, so that its counts cannot be compared with others.
+	Partial bool `json:"partial,omitempty"`
 	// IncompleteSince is the start of the first gap that lacks requests. The counts before it are whole.
 	IncompleteSince time.Time `json:"incomplete_since,omitzero"`
 	// Gaps lists the first 20 times of the range whose counts are too low or estimated. MoreGaps counts the others.
@@ -114,7 +116,9 @@ type TrafficRow struct {
 	// Rest marks the sum of all keys that are not among the top. Such a row has no key.
 	Rest bool `json:"rest,omitempty"`
 
-	// These fields mean the same as in Activity.
+	// Certainty is set unless the counts and the rate are exact. The gaps of the list say why.
+	Certainty Certainty `json:"certainty,omitempty"`
+	// These fields mean the same as in Activity. The rate leaves out the time before the DataSince of the list.
 	Requests          uint64   `json:"requests"`
 	RequestsPerSecond float64  `json:"requests_per_second"`
 	Errors            uint64   `json:"errors"`

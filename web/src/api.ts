@@ -480,6 +480,9 @@ export interface Caveats {
   spread_seconds?: number;
 }
 
+/** Certainty says how a count can differ from the true one. That of an exact count is empty. */
+export type Certainty = "at_least" | "about";
+
 /** Certificate describes a TLS certificate that a node has in use. */
 export interface Certificate {
   /** `use` is "server" or "client". */
@@ -3526,6 +3529,8 @@ export interface TrafficList {
   until: string;
   /** `data_since` is set if the range begins before the first stored export of the selected gateways, and is the time of that. */
   data_since?: string;
+  /** `partial` says that a part of the range is not stored or lacks requests, so that its counts cannot be compared with others. */
+  partial?: boolean;
   /** `incomplete_since` is the start of the first gap that lacks requests. The counts before it are whole. */
   incomplete_since?: string;
   /** `gaps` lists the first 20 times of the range whose counts are too low or estimated. `more_gaps` counts the others. */
@@ -3605,7 +3610,9 @@ export interface TrafficRow {
   time?: string;
   /** `rest` marks the sum of all keys that are not among the top. Such a row has no key. */
   rest?: boolean;
-  /** These fields mean the same as in Activity. */
+  /** `certainty` is set unless the counts and the rate are exact. The gaps of the list say why. */
+  certainty?: Certainty;
+  /** These fields mean the same as in Activity. The rate leaves out the time before the DataSince of the list. */
   requests: number;
   requests_per_second: number;
   errors: number;

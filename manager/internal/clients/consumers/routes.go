@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"io"
 	"log/slog"
 	"net/http"
 	"net/url"
@@ -57,7 +58,10 @@ func (a API) Feature() feature.Feature {
 	}, {
 		Pattern: "GET /v1/consumers/export", Role: access.Operator, Right: access.RightConsumersRead, Scope: feature.AnyGroup,
 		ID: "exportConsumers", Tag: "traffic", Summary: "Download all usage of consumers for a time range", Command: "consumers --export csv",
-		Params:  slices.Concat(usageParams, []spec.Param{spec.Query("format", spec.OneOf("json", "csv"), "The default is json.")}),
+		Params: slices.Concat(usageParams, []spec.Param{
+			spec.Query("format", spec.OneOf("json", "csv"), "The default is json."),
+			spec.Query("bom", spec.Boolean, "Begins a CSV file with a byte order mark, by which spreadsheets know its encoding."),
+		}),
 		Handler: feature.Handler{Serve: a.exportConsumers, Responses: []spec.Response{{Status: 200, Text: "Success.", Content: spec.Content{"application/json": api.ConsumerExport{}, "text/csv": spec.Text}}}},
 	}, {
 		Pattern: "POST /v1/consumers/erase", Role: access.Admin,
@@ -178,6 +182,9 @@ func (a API) exportConsumers(w http.ResponseWriter, r *http.Request) error {
 		h.Set(api.HeaderIncompleteSince, export.IncompleteSince.Format(time.RFC3339))
 	}
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(exportTimeout)) // Without it, the export may only take longer.
+	if format == "csv" && r.URL.Query().Get("bom") == "true" {
+		_, _ = io.WriteString(w, "\ufeff") // The next write fails too.
+	}
 	if err := write(r.Context(), w); err != nil {
 		a.Log.Warn("an export of usage ended early", "err", err)
 		panic(http.ErrAbortHandler) // Half an export must not look whole.

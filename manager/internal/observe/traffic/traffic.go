@@ -92,6 +92,9 @@ func (r Reader) Read(ctx context.Context, q api.TrafficQuery) (api.TrafficList, 
 		t.Rows[i] = row.TrafficRow
 	}
 	slices.SortFunc(t.Rows, compareRows)
+	if r.forCaller {
+		qualify(&t.TrafficList)
+	}
 	return t.TrafficList, nil
 }
 
