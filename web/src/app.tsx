@@ -9,19 +9,14 @@ import { Menu, tabOf, Tabs } from "./components/menu";
 import { NoAccess } from "./components/noaccess";
 import { buildOf, span } from "./format";
 import { manualHref } from "./manual";
-import { AuditPage } from "./pages/audit";
-import { ClientsPage } from "./pages/clients";
 import { ConfigPage } from "./pages/config";
-import { DeployPage } from "./pages/deploy";
 import { DeploysPage } from "./pages/deploys";
 import { DiffPage } from "./pages/diff";
 import { EditPage } from "./pages/edit";
 import { EventsPage } from "./pages/events";
 import { GroupPage } from "./pages/group";
-import { GroupEndpointsPage } from "./pages/groupendpoints";
 import { IncidentPage } from "./pages/incident";
 import { IncidentsPage } from "./pages/incidents";
-import { ManagersPage } from "./pages/managers";
 import { LaterPage } from "./pages/later";
 import { NodePage } from "./pages/node";
 import { NodesPage } from "./pages/nodes";
@@ -29,7 +24,6 @@ import { OverviewPage } from "./pages/overview";
 import { RequestsPage } from "./pages/requests";
 import { RolloutPage } from "./pages/rollout";
 import { SendersPage } from "./pages/senders";
-import { TracePage } from "./pages/trace";
 import { TrafficPage } from "./pages/traffic";
 import { loginHref, type Route } from "./routes";
 import { staleFor, type Store, useNow, useStore } from "./store";
@@ -102,14 +96,14 @@ function view(store: Store, route: Route) {
     case "deploys":
       return <DeploysPage store={store} />;
     case "deploy":
-      return <DeployPage store={store} id={route.id} key={route.id} />;
+      return <LaterPage store={store} view="DeployPage" id={route.id} key={`deploy/${route.id}`} />;
     case "traffic":
       return <TrafficPage store={store} />;
     case "requests":
     case "traces":
       return <RequestsPage store={store} />;
     case "clients":
-      return <ClientsPage store={store} />;
+      return <LaterPage store={store} view="ClientsPage" key="clients" />;
     case "objectives":
       return <LaterPage store={store} view="ObjectivesPage" key="objectives" />;
     case "receivers":
@@ -129,7 +123,7 @@ function view(store: Store, route: Route) {
     case "upload":
       return <LaterPage store={store} view="UploadPage" key={`upload ${route.id}`} />;
     case "groupEndpoints":
-      return <GroupEndpointsPage store={store} id={route.id} key={route.id} />;
+      return <LaterPage store={store} view="GroupEndpointsPage" id={route.id} key={`groupendpoints/${route.id}`} />;
     case "edit":
     case "editEndpoint":
       return <EditPage store={store} id={route.id} key={route.id} />;
@@ -140,9 +134,9 @@ function view(store: Store, route: Route) {
     case "rollout":
       return <RolloutPage store={store} id={route.id} key={route.id} />;
     case "trace":
-      return <TracePage store={store} id={route.id} key={route.id} />;
+      return <LaterPage store={store} view="TracePage" id={route.id} key={`trace/${route.id}`} />;
     case "managers":
-      return <ManagersPage store={store} />;
+      return <LaterPage store={store} view="ManagersPage" key="managers" />;
     case "license":
       return <LaterPage store={store} view="LicensePage" key="license" />;
     case "tokens":
@@ -150,7 +144,7 @@ function view(store: Store, route: Route) {
     case "events":
       return <EventsPage store={store} />;
     case "audit":
-      return <AuditPage store={store} />;
+      return <LaterPage store={store} view="AuditPage" key="audit" />;
     case undefined:
       return (
         <section class="gone">

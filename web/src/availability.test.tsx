@@ -3,9 +3,9 @@ import { expect, test } from "vitest";
 import type { Availability, Me } from "./api";
 import { availabilityPath, periodPath, rangeOf, trialPath } from "./availability";
 import { NOW } from "./fixtures";
+import { objectiveHref } from "./links";
 import { membersPath } from "./members";
 import { ObjectivesPage } from "./pages/objectives";
-import { objectiveHref } from "./routes";
 import { Store } from "./store";
 
 const iso = (year: number, month: number, day: number): string => new Date(year, month - 1, day).toISOString();
@@ -75,7 +75,7 @@ test("the availability has its outage, its unreported time and the backends' 4xx
   expect(text).toContain("Nov 1, 2026 up to and including Nov 30, 2026");
   expect(text).toContain("&lt;b>shop 99.899 % 1 h 2 min 5 s 99.899 % 1 h 1 min 5 s about 2 h");
   expect(html).toContain('data-value="1000000"');
-  expect(html).toContain(`/incidents?from=${Date.parse(iso(2026, 11, 3)) / 1000}`);
+  expect(html).toContain(`/incidents?group=-&amp;from=${Date.parse(iso(2026, 11, 3)) / 1000}`);
   expect(text).toContain("1 had a backend's 4xx that the gateway turned into 500. If those counted as good, 99.9 %");
   expect(text).toMatch(/Failed requests .* 5 s \(1 min planned\) 900 362/);
 });

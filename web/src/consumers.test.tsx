@@ -2,18 +2,20 @@ import { expect, test } from "vitest";
 import type { Me } from "./api";
 import { iso, node, NOW, overview, traffic, trafficRow } from "./fixtures";
 import { answered, page, tag } from "./fixtures.render";
+import { SAME_TIME, trafficHref } from "./links";
 import { everPath, quotasPath } from "./resources";
-import { consumerHref, parseRoute } from "./routes";
+import { parseRoute } from "./routes";
+import { ALL_SERVICES } from "./search";
 import { classify } from "./suggest";
 
 const me = (role: Me["role"], ...rights: string[]) => ({ name: "someone", role, rights }) as Me;
 const draw = (path: string, who: Me, data = {}): string => page(path, overview([node("n-1")]), NOW, who, data);
 
 test.each(["..", "a/b", "<b>x</b>", 'a"&b=c#?+%2F', "🚀"])("the name %s stays text", (consumer) => {
-  expect(parseRoute(consumerHref(consumer)).query.get("consumer")).toBe(consumer);
+  expect(parseRoute(trafficHref({ ...ALL_SERVICES, consumer }, SAME_TIME)).query.get("consumer")).toBe(consumer);
   expect(classify(`consumer:${consumer}`)).toEqual({ consumer });
   const html = draw("/consumers", me("operator"), answered("/consumers", traffic(trafficRow({ consumer }))));
-  expect(html).toContain(`href="${consumerHref(consumer)}"`);
+  expect(html).toContain(`href="${trafficHref({ ...ALL_SERVICES, consumer }, SAME_TIME)}"`);
   expect(html).not.toContain("<b>");
 });
 

@@ -70,11 +70,11 @@ test("a viewer reads neither rollouts nor requests", () => {
   expect(paths("/deploys", "viewer") + paths("/deploys/7", "viewer")).not.toMatch(/rollouts|requests/);
 });
 
-test("a deploy compares the rates and shares of each endpoint, and exports its counts", () => {
+test("a deploy compares the rates and shares of each endpoint", () => {
   const html = page("/deploys/7", overview([]), NOW, as("viewer"), { [deployPath("7")]: failed });
-  expect(html.replaceAll(/<[^>]*>/g, "")).toMatch(/POST \/checkout0\.363\s\/s → 0\.7\s\/s0 → 100\s%/);
-  expect(html).toContain('data-value="218 → 42"');
-  expect(exampleParams(failed)).toEqual({ group: "-", method: "POST", route: "/checkout", failed: "true" });
+  expect(html.replaceAll(/<[^>]*>/g, "")).toMatch(/POST \/checkout0\.363\s\/s0\.7\s\/s0100\s%/);
+  expect(html).toContain('data-col="Failed-after" data-label="Failed after" data-value="1"');
+  expect(exampleParams(failed)).toEqual({ group: ["-"], method: "POST", route: "/checkout", failed: "true" });
 });
 
 test("harm after the verdict and excused failures are shown", () => {

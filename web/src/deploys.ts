@@ -1,7 +1,8 @@
 // What the page says of deploys, and where it leads from them. Pure functions.
 
 import type { Deploy, DeployFinding, DeployList, Event, Incident, Node, RequestList } from "./api";
-import { groupValue } from "./members";
+import type { Selection } from "./links";
+import { scopeOfGroups } from "./members";
 import { exact, parseTime, seconds } from "./format";
 import { during, type Path } from "./need";
 import { type Fixed, fixed, type Params, parseRoute, type Window } from "./routes";
@@ -93,14 +94,14 @@ export function endpointParams(endpoint = ""): Params {
 }
 
 /** Selects the requests that show the largest harm, or else all of the group. Later harm is less likely to be meant. */
-export function exampleParams(d: Deploy): Params {
-  const group = groupValue(d.group);
+export function exampleParams(d: Deploy): Selection {
+  const scope = scopeOfGroups([d.group]);
   const f = d.follow_up?.harm?.[0] ?? d.harm?.[0];
-  if (!f) return { group };
-  if (f.what === "vanished") return { group, reason: "no_route" };
+  if (!f) return scope;
+  if (f.what === "vanished") return { ...scope, reason: "no_route" };
   const symptom: Params =
     f.what === "slow" ? { min: `${Math.floor((f.threshold ?? 0) * 1000)}ms` } : { failed: "true" };
-  return { group, ...endpointParams(f.endpoint), ...symptom };
+  return { ...scope, ...endpointParams(f.endpoint), ...symptom };
 }
 
 export const examplesPath = (d: Deploy): Path<RequestList> =>

@@ -7,6 +7,11 @@ import { NOW } from "./fixtures";
 import { answerNeed, questionOf } from "./question";
 import { parseRoute } from "./routes";
 import { Store } from "./store";
+import { fetchCode } from "./components/later";
+import { LOADERS } from "./pages/later";
+
+// No effect runs here, so the views that are loaded on demand must be there already.
+await Promise.all(Object.values(LOADERS).map(fetchCode));
 
 export function page(path: string, o?: Overview, now = NOW, me?: Me, data: Record<string, unknown> = {}, View = App): string {
   const store = new Store(path, now);

@@ -73,15 +73,6 @@ export function seconds(s: number | null | undefined): string {
 /** Seconds as a duration of the API, to three digits: 34.2ms. */
 export const asDuration = (s: number): string => `${sig3(s * 1000)}ms`;
 
-/** How a figure has changed: +120 (+8 %). */
-export function change(now: number | null | undefined, before: number | null | undefined, format: (n: number) => string): string {
-  if (typeof now !== "number" || typeof before !== "number") return NONE;
-  if (now === before) return "±0";
-  const [sign, amount] = [now > before ? "+" : "−", Math.abs(now - before)];
-  const relative = amount >= 9 * before ? `×${sig3(now / before)}` : `${sign}${Math.round((100 * amount) / before)}${NBSP}%`;
-  return sign + format(amount) + (before > 0 && amount >= before / 200 ? ` (${relative})` : "");
-}
-
 /** Bytes in binary units: 512 B, 1.5 KiB. */
 export function bytes(n: number | null | undefined): string {
   if (n === null || n === undefined) return NONE;

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import type { Headline, Me, Node, Overview, ServiceHeadline, Trouble, UsageGap } from "./api";
-import { exportedName } from "./components/table";
+import { exportedName } from "./components/column";
 import { iso, node, NOW, overview, reason, service, traffic, trafficRow } from "./fixtures";
 import { answered, page, tag } from "./fixtures.render";
 import { answerNeed, questionOf } from "./question";

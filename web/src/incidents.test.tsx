@@ -57,11 +57,11 @@ const draw = (path: string, me = admin): string =>
 
 describe("during an incident", () => {
   test("the path leads from the gateway to the origin", () => {
-    expect(draw("/incidents/7")).toMatch(/>gateway<.*>orders<.*hop-origin">Redis<.*href="\/traces\/t2"/);
+    expect(draw("/incidents/7")).toMatch(/>gateway<.*>orders<.*hop-origin">Redis<.*href="\/traces\/t2\?group=default&amp;w=/);
     expect(draw("/incidents/7")).not.toContain("<img src=x");
   });
   test.each(["/", "/incidents/7", ENDPOINT, "/backends/b%3A1", "/nodes/n-1"])("%s links to an example request", (path) => {
-    expect(tag(draw(path), "example")).toContain('href="/traces/t1?span=s1"');
+    expect(tag(draw(path), "example")).toMatch(/href="\/traces\/t1\?group=default&amp;span=s1&amp;w=\d+m"/);
   });
   test.each([
     [ENDPOINT, "method=GET&amp;route=%2Faccount"], ["/backends/b%3A1", "backend=b%3A1"], ["/nodes/n-1", "node=n-1"],
@@ -176,7 +176,7 @@ describe("one judge", () => {
   });
   test.each(["/nodes", "/backends", "/endpoints"])("%s follows the incidents of a past window", (path) => expect(draw(`${path}?${PAST}`)).toContain("shape-bad"));
   test.each([ENDPOINT, "/backends/b%3A1"])("%s says who is harmed", (path) => {
-    expect(draw(path)).toMatch(/1,234\srequests and 7\sconsumers.*?href="\/traffic\?consumer=%3Cimg[^>]*><bdi>&lt;img.*?900.*?2\stimes/);
+    expect(draw(path)).toMatch(/1,234\srequests and 7\sconsumers.*?href="\/traffic\?group=default&amp;consumer=%3Cimg[^>]*><bdi>&lt;img.*?900.*?2\stimes/);
   });
 });
 

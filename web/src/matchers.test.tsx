@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import type { Incident } from "./api";
 import { linesOfFilters, linesOfGroup, parseMatchers, presetsOfIncident, valueIn, withValue } from "./matchers";
 import { filtersOfGroup, withGroups } from "./members";
+import { ALL_SERVICES } from "./search";
 
 const members = [
   { service: "shop", environment: "", group: "" },
@@ -16,13 +17,13 @@ describe("a group is named", () => {
     ["", ["service=shop", "environment=-"], { service: "shop", environment: "-" }],
     ["shop-staging", ["service=shop", "environment=staging"], { service: "shop", environment: "staging" }],
     ["edge", ["service=edge"], { service: "edge" }],
-    ["pay", ["group=pay"], { group: "pay" }],
+    ["pay", ["group=pay"], { group: ["pay"] }],
   ])("%j, and no other", (group, lines, filters) => {
     expect(linesOfGroup(members, group)).toEqual(lines);
     expect(filtersOfGroup(members, group)).toEqual(filters);
   });
   test("by the members that the manager has selected", () => {
-    expect(withGroups({ service: "shop", route: "/a" }, members.slice(0, 2))).toEqual({
+    expect(withGroups({ ...ALL_SERVICES, service: "shop", route: "/a" }, members.slice(0, 2))).toEqual({
       route: "/a",
       group: ["-", "shop-staging"],
     });

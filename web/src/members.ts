@@ -3,7 +3,7 @@
 import type { ServiceList, ServiceMember } from "./api";
 import type { Path } from "./need";
 import { valuesOf, withParams } from "./routes";
-import type { Search } from "./search";
+import { ALL_SERVICES, type Scope, type Search } from "./search";
 
 /** How a filter names the group without a name, which the first service has. */
 export const UNNAMED_GROUP = "-";
@@ -19,8 +19,19 @@ const NAME_KEYS = ["service", "not_service", "environment", "not_environment"] a
 const SCOPE_KEYS = [...NAME_KEYS, "group", "not_group"] as const;
 
 /** The services, environments and groups that the address of a view selects. The manager reads them. */
-export const scopeOf = (query: URLSearchParams): Search =>
-  Object.fromEntries(SCOPE_KEYS.filter((key) => query.get(key)).map((key) => [key, query.getAll(key)]));
+export function scopeOf(query: URLSearchParams): Scope {
+  const given = SCOPE_KEYS.filter((key) => query.get(key));
+  return { ...ALL_SERVICES, ...Object.fromEntries(given.map((key) => [key, query.getAll(key)])) };
+}
+
+/** The services, environments and groups among some filters, without the other conditions. */
+export const scopeAmong = (filters: Scope): Scope => scopeOf(new URLSearchParams(withParams("", filters)));
+
+/** Selects some groups. Without any, it selects all. */
+export const scopeOfGroups = (groups: readonly (string | undefined)[] = []): Scope => ({
+  ...ALL_SERVICES,
+  group: groups.map(groupValue),
+});
 
 /** The services and environments among some filters. */
 export function namesOf(filters: Search): Search {
@@ -33,14 +44,14 @@ export const hasNames = (filters: Search): boolean => NAME_KEYS.some((key) => fi
 export const membersPath = (scope: Search = {}): Path<ServiceList> => withParams("/v1/services", scope);
 
 /** Filters with the groups of some members in place of the names that have selected them. */
-export function withGroups(filters: Search, selected: readonly ServiceMember[] | undefined): Search {
+export function withGroups(filters: Scope, selected: readonly ServiceMember[] | undefined): Scope {
   if (!selected?.length) return filters;
   const typed = valuesOf(filters.group);
   const all = valuesOf(selected.map((m) => groupValue(m.group)));
   const groups = all.filter((group) => typed.length === 0 || typed.includes(group));
   if (groups.length === 0) return filters;
   const others = Object.entries(filters).filter(([key]) => !NAME_KEYS.some((name) => name === key));
-  return { ...Object.fromEntries(others), group: groups.length > 1 ? groups : (groups[0] ?? "") };
+  return { ...ALL_SERVICES, ...Object.fromEntries(others), group: groups.length > 1 ? groups : (groups[0] ?? "") };
 }
 
 /** The only member that still reports in a group, if there is one. */
@@ -56,11 +67,15 @@ export function hasSiblings(members: readonly ServiceMember[], member: ServiceMe
 }
 
 /** The filters that select one group, by its names where they can. */
-export function filtersOfGroup(members: readonly ServiceMember[], group: string): Search {
+export function filtersOfGroup(members: readonly ServiceMember[], group: string): Scope {
   const member = memberOf(members, group);
-  if (!member) return { group: groupValue(group) };
+  if (!member) return scopeOfGroups([group]);
   const needsEnvironment = member.environment !== "" || hasSiblings(members, member);
-  return { service: member.service, ...(needsEnvironment && { environment: member.environment || NO_ENVIRONMENT }) };
+  return {
+    ...ALL_SERVICES,
+    service: member.service,
+    ...(needsEnvironment && { environment: member.environment || NO_ENVIRONMENT }),
+  };
 }
 
 /** The different services or environments, in order. */

@@ -1,10 +1,13 @@
 // Moves between views without loading the page again: links stay plain links,
 // and one listener turns clicks on them into changes of the route.
 
+import { withSameScope } from "./links";
+import { membersPath, scopeOf, scopeOfGroups } from "./members";
 import { currentPath, withoutPrefix, withPrefix } from "./prefix";
-import { parseRoute, withOwnWindow, withSameWindow } from "./routes";
-import { filtersOf } from "./search";
-import { managerNow, type Store } from "./store";
+import { loaded } from "./resources";
+import { parseRoute, valuesOf, withOwnWindow } from "./routes";
+import { filtersOf, type Scope } from "./search";
+import { managerNow, type State, type Store } from "./store";
 
 /** Goes to a path of the page; a mere query ("?w=1h", or "" for none) changes that of the current view. */
 export function navigate(store: Store, to: string, replace = false): void {
@@ -19,6 +22,15 @@ export function navigate(store: Store, to: string, replace = false): void {
   if (store.state.route.page !== page) document.getElementById("main")?.focus({ preventScroll: true });
 }
 
+/** The services that the current view hands on. That of a search for traces can be any sender, and only a gateway's means something elsewhere. */
+export function scopeOfView({ route: { page, query }, data }: State): Scope {
+  if (page === "objective" && query.has("unnamed")) return scopeOfGroups([""]);
+  const scope = scopeOf(query);
+  if (page !== "traces") return scope;
+  const members = loaded(data, membersPath()).body?.items ?? [];
+  return { ...scope, service: valuesOf(scope.service).filter((name) => members.some((m) => m.service === name)) };
+}
+
 /** Follows links, back and forward. Called once. */
 export function followLinks(store: Store): void {
   addEventListener("popstate", () => store.set({ route: parseRoute(currentPath() + location.search) }));
@@ -29,7 +41,7 @@ export function followLinks(store: Store): void {
     if (withPrefix(address) !== address) return; // It leads to another program on this host.
     const plain = withoutPrefix(address);
     if (parseRoute(plain).page === undefined || link.hash !== "") return;
-    const path = link.closest("[data-sets-window]") ? plain : withSameWindow(plain, store.state.route);
+    const path = link.closest("[data-sets-window]") ? plain : withSameScope(plain, store.state.route, scopeOfView(store.state));
     if (e.type === "click" && e.button === 0 && !(e.metaKey || e.ctrlKey || e.shiftKey || e.altKey)) {
       e.preventDefault();
       navigate(store, path);

@@ -3,6 +3,7 @@
 
 import { renderToString } from "preact-render-to-string";
 import { describe, expect, test, vi } from "vitest";
+import { COUNT, figure } from "./figure";
 import { manualHref } from "./manual";
 import { arrange, compare } from "./components/table";
 import { App } from "./app";
@@ -139,7 +140,7 @@ describe("the store", () => {
 describe("tables", () => {
   const rows = [{ n: 3, s: "gw-10" }, { n: null, s: "gw-2" }, { n: 1, s: "gw-1" }];
   const columns = [
-    { key: "n", label: "N", num: true, sort: (r: (typeof rows)[0]) => r.n, cell: () => "" },
+    { key: "n", label: "N", figure: (r: (typeof rows)[0]) => figure(COUNT, r.n) },
     { key: "s", label: "S", sort: (r: (typeof rows)[0]) => r.s, cell: () => "" },
   ];
   test.each([

@@ -2,10 +2,11 @@
 // read for one range and replaced together, so that they add up.
 
 import type { Incident, IncidentDetail, IncidentList, ServiceMember, TrafficDifferences, TrafficList } from "./api";
+import { changeOf, COUNT, type Figure, unknown } from "./figure";
 import { groupValue, hasNames, membersPath, namesOf, withGroups } from "./members";
 import { during, type Get, type Need, type Path, refreshEvery } from "./need";
 import { around, type Fixed, fixed, lengthOf, type Params, pinned, type Route, valuesOf, type Window, windowOf } from "./routes";
-import { filtersOf, type Search, straysOf } from "./search";
+import { ALL_SERVICES, filtersOf, type Scope, type Search, straysOf } from "./search";
 import { joinEndpoint, searchFrom, singles, type Term, understood } from "./terms";
 import { type Dimension, DIMENSIONS, rangeOf, stepFor } from "./traffic";
 
@@ -19,7 +20,7 @@ export type Rank = keyof typeof RANKS;
 const MOST_LINES = 6;
 
 export interface Question {
-  filters: Search;
+  filters: Scope;
   window: Window;
   /** What each table is grouped by. The first is compared, and decides whether calls or requests are counted. */
   tables: Dimension[][];
@@ -60,6 +61,14 @@ export const countsCalls = (q: Question, table = 0): boolean => hasBackend(q, ta
 export const withResults = (q: Question, results: readonly string[]): Search => ({ [countsCalls(q) ? "call_result" : "result"]: results.join() });
 export const hasConsumers = (q: Question): boolean => Boolean(q.filters.consumer || q.filters.not_consumer || q.tables[0]?.includes("consumer"));
 
+/** The three figures of a comparison. The counts of a range that is only partly stored cannot be compared. */
+export function compared({ course, before: earlier }: Answer, now: Figure, before: Figure): { now: Figure; before: Figure; change: Figure } {
+  const isEmpty = Boolean(earlier?.course.partial && !earlier.course.total?.requests);
+  const then = isEmpty ? unknown(before.unit) : before;
+  const isUnfair = now.unit === COUNT && (course.partial || earlier?.course.partial);
+  return { now, before: then, change: changeOf(now, isUnfair ? unknown(COUNT) : then) };
+}
+
 /** Without a choice, a table tells apart the first thing that the filters leave open. */
 function groupingOf(query: URLSearchParams, filters: Search): Dimension[] {
   const chosen = [...new Set(query.get("by")?.replace("service", "group")?.split(","))].filter((d): d is Dimension => Object.hasOwn(DIMENSIONS, d)).slice(0, 2);
@@ -72,9 +81,9 @@ function groupingOf(query: URLSearchParams, filters: Search): Dimension[] {
 /** The question of the overview, of a group, of a node, or of the view Traffic. */
 export function questionOf(route: Route): Question {
   const [{ page, id, query }, window] = [route, windowOf(route)];
-  if (page === "overview") return { window, filters: {}, tables: [["endpoint"], ["backend"], ["node"]] };
-  if (page === "group") return { window, filters: { group: id }, tables: [] };
-  if (page === "node") return { window, filters: { node: id }, tables: [["endpoint"], ["backend"]] };
+  if (page === "overview") return { window, filters: ALL_SERVICES, tables: [["endpoint"], ["backend"], ["node"]] };
+  if (page === "group") return { window, filters: { ...ALL_SERVICES, group: id }, tables: [] };
+  if (page === "node") return { window, filters: { ...ALL_SERVICES, node: id }, tables: [["endpoint"], ["backend"]] };
   const filters = filtersOf(query);
   const by = groupingOf(query, filters);
   const idle = ["endpoint", "consumer"].includes(by.join()) && Object.keys(filters).every((key) => /service|environment|group|method|route/.test(key));
@@ -83,7 +92,7 @@ export function questionOf(route: Route): Question {
 }
 
 /** A question with its filters as the manager has read them. */
-export const asUnderstood = (q: Question, answer: Answer | undefined): Question => ({ ...q, filters: withGroups(understood(q.filters, answer?.course.notices), answer?.members) });
+export const asUnderstood = (q: Question, answer: Answer | undefined): Question => ({ ...q, filters: withGroups({ ...ALL_SERVICES, ...understood(q.filters, answer?.course.notices) }, answer?.members) });
 
 /** An incident with more groups or nodes than this is not selected by their names. */
 const MOST_NAMED = 20;
@@ -95,7 +104,7 @@ export function questionAbout(i: IncidentDetail): Question {
   const listsAll = i.reason !== "no_route" && endpoints.length >= count && endpoints.every((e) => e.route);
   const filters = searchFrom([...terms("group", i.groups?.map(groupValue)), ...terms("node", i.nodes), ...terms("route", listsAll ? endpoints.map(joinEndpoint) : [])]);
   const now = Date.parse(i.chart?.points?.at(-1)?.time ?? i.since) / 1000;
-  return { filters, tables: [], window: around(Date.parse(i.since) / 1000, i.until ? Date.parse(i.until) / 1000 : undefined, now) };
+  return { filters: { ...ALL_SERVICES, ...filters }, tables: [], window: around(Date.parse(i.since) / 1000, i.until ? Date.parse(i.until) / 1000 : undefined, now) };
 }
 
 export const trafficPath = (w: Window, params: Params): Path<TrafficList> => during("/v1/traffic", w, { ...params, brief: flag(params.by !== "reason") });

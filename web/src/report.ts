@@ -1,6 +1,7 @@
 // What the report of availability and objectives says about its counts.
 
 import type { Caveats, Outage } from "./api";
+import { figure, type Figure, type Unit, write } from "./figure";
 import { exact, NONE, parseTime, plural, span, when } from "./format";
 
 /** The latencies in ms by which the manager can judge. They are the bounds of a stock KrakenD's buckets. */
@@ -47,8 +48,12 @@ export const goodShare = (requests: number, bad: number): string =>
 
 const about = (isEstimate: boolean | undefined): string => (isEstimate ? "about " : "");
 
-export const unreportedTime = (seconds: number, caveats: Caveats = {}): string =>
-  seconds > 0 ? about(caveats.unreported_estimated) + span(seconds * 1000) : "0";
+const UNREPORTED: Unit = { name: "s", write: (s) => (s > 0 ? span(s * 1000) : "0") };
+
+export const unreportedOf = (seconds: number, caveats: Caveats = {}): Figure =>
+  figure(UNREPORTED, seconds, seconds > 0 && Boolean(caveats.unreported_estimated) && "about");
+
+export const unreportedTime = (seconds: number, caveats?: Caveats): string => write(unreportedOf(seconds, caveats));
 
 /** Returns sentences about some counts. bad is the number of failed and slow requests. */
 export function caveatNotes(c: Caveats = {}, requests: number, bad: number, now: number): string[] {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { aroundHref, backendHref, parseRoute, routeByName, windowOf, withKey, withoutZoom, withOwnWindow, withSameWindow, withWindow } from "./routes";
+import { parseRoute, routeByName, windowOf, withKey, withoutZoom, withOwnWindow, withParams, withSameWindow, withWindow } from "./routes";
 
 describe("paths", () => {
   test.each([
@@ -20,7 +20,7 @@ describe("paths", () => {
   ])("%s", (path, page, id) => expect(parseRoute(path)).toMatchObject({ page, id }));
 
   test("a backend's link leads to it, whatever its name", () => {
-    for (const id of ["a:1", "[::1]:80", "x/y?z#%", "<b>"]) expect(parseRoute(backendHref(id)).query.get("backend")).toBe(id);
+    for (const id of ["a:1", "[::1]:80", "x/y?z#%", "<b>"]) expect(parseRoute(withParams("/traffic", { backend: id })).query.get("backend")).toBe(id);
   });
 });
 
@@ -53,7 +53,7 @@ describe("the window", () => {
     ["/requests?since=5m", "/?w=1h", "/requests?since=5m"],
     ["/requests", "/traffic", "/requests?w=15m"],
     ["/backends/b", "/?w=1h", "/traffic?backend=b&w=1h"],
-    ["/tokens", "/?w=1h", "/tokens"],
+    ["/tokens", "/?w=1h", "/tokens?w=1h"],
     ["/nodes", "/config/eu/diff?from=1&to=20", "/nodes"], // these are revisions
     ["/", "/nodes/a?w=1h", "/?w=1h"],
   ])("goes along to %s from %s", (to, from, want) => expect(withSameWindow(to, parseRoute(from))).toBe(want));
@@ -67,12 +67,6 @@ describe("the window", () => {
     ["/?since=yesterday", "/?since=yesterday"],
     ["/?since=2027-01-01T00:00:00Z", "/?since=2027-01-01T00:00:00Z"],
   ])("takes the API's since and until: %s", (path, want) => expect(withOwnWindow(path, now)).toBe(want));
-
-  test("around an incident", () => {
-    expect(aroundHref("/requests?reason=dns&since=1h", 1000, 1100, 9000)).toBe("/requests?reason=dns&from=940&to=1160");
-    expect(aroundHref("/nodes/a", 1000, undefined, 1100)).toBe("/nodes/a?w=7m");
-    expect(aroundHref("/license", 1000, 1100, 9000)).toBe("/license");
-  });
 
   const USUAL = { kind: "live", seconds: 900 };
   const parseWindow = (query: URLSearchParams) => windowOf({ page: "traffic", id: "", query });

@@ -103,15 +103,9 @@ export function withParams(path: string, params: Params, w?: Window): string {
   return path + (w ? withWindow(new URLSearchParams(search), w) : search);
 }
 
-/** These two take the parameters of GET /v1/traffic and GET /v1/requests. */
-export const trafficHref = (params: Params, w?: Window): string => withParams("/traffic", params, w);
-export const requestsHref = (params: Params, w?: Window): string => withParams("/requests", params, w);
-export const endpointHref = ({ method = "", route = "", group = "" }: { method?: string; route?: string; group?: string }): string => trafficHref({ method, route, group });
-export const consumerHref = (consumer: string): string => trafficHref({ consumer });
 /** An incident that has no id yet leads to the view that shows most about it. */
 export const incidentHref = (i: { id?: string; link?: string }): string => (i.id ? `/incidents/${encodeURIComponent(i.id)}` : (i.link ?? "/"));
 export const nodeHref = (id: string): string => `/nodes/${encodeURIComponent(id)}`;
-export const backendHref = (id: string): string => trafficHref({ backend: id });
 export const groupHref = (name: string): string => `/config/${encodeURIComponent(name)}`;
 export const uploadHref = (name: string): string => `${groupHref(name)}/upload`;
 export const editHref = (name: string): string => `${groupHref(name)}/edit`;
@@ -120,8 +114,6 @@ export const endpointsHref = (name: string): string => `${groupHref(name)}/endpo
 export const editEndpointHref = (name: string, e?: { method: string; path: string }): string => `${groupHref(name)}/endpoint${e ? `?${new URLSearchParams({ method: e.method, path: e.path })}` : ""}`;
 export const diffHref = (name: string, from: number, to: number): string => `${groupHref(name)}/diff?from=${from}&to=${to}`;
 export const rolloutHref = (id: string): string => `/rollouts/${encodeURIComponent(id)}`;
-export const traceHref = (id: string): string => `/traces/${encodeURIComponent(id)}`;
-export const requestHref = (r: { trace_id: string; span_id: string }): string => `${traceHref(r.trace_id)}?span=${encodeURIComponent(r.span_id)}`;
 /** The login, which leads back to a path. */
 export const loginHref = (next: string): string => `/login?next=${encodeURIComponent(next)}`;
 
@@ -162,10 +154,13 @@ export function formatLength(seconds: number): string {
   return `${seconds}s`;
 }
 
-/** Views that show the window, or hand it on to the next view. In a diff, from and to are revisions. */
+/** Views that show the window. The others list all their events. */
 const WINDOWED: readonly (Page | undefined)[] = [
   "overview", "incidents", "deploys", "traffic", "nodes", "node", "requests", "clients", "traces", "trace", "events", "config", "group", "rollout",
 ];
+
+/** Whether the address of a view holds the window, at least for the next view. In a diff, from and to are revisions. */
+export const handsOnTime = (page: Page | undefined): boolean => page !== undefined && page !== "diff";
 
 const WINDOW_KEYS = ["w", "from", "to"];
 
@@ -179,7 +174,7 @@ function withQuery(path: string, search: string): string {
 export function withSameWindow(path: string, from: Route): string {
   const to = parseRoute(path);
   const own = [...WINDOW_KEYS, "since", "until"].some((k) => to.query.has(k));
-  if (own || !WINDOWED.includes(from.page) || !WINDOWED.includes(to.page)) return path;
+  if (own || !handsOnTime(from.page) || !handsOnTime(to.page)) return path;
   const keys = Object.fromEntries(WINDOW_KEYS.map((k) => [k, from.query.get(k) ?? ""]));
   // Counts and the requests behind them cover the same time, also if none was chosen.
   if (!keys.w && [from.page, to.page].sort().join() === "requests,traffic") keys.w = formatLength(usualLength(from.page));
@@ -217,14 +212,6 @@ export function around(since: number, until: number | undefined, now: number): W
   return fixed(since - margin, until + margin);
 }
 
-/** A path with the window around an incident, unless its view has none. */
-export function aroundHref(path: string, since: number, until: number | undefined, now: number): string {
-  const { page, query } = parseRoute(path);
-  if (!WINDOWED.includes(page)) return path;
-  for (const key of [...WINDOW_KEYS, "since", "until"]) query.delete(key);
-  return withQuery(path, withWindow(query, around(since, until, now)));
-}
-
 /** A node's name stands for its id, unless several have it. */
 export function routeByName(route: Route, nodes: readonly { id: string; name: string }[]): Route {
   const idOf = (text: string): string => {
@@ -240,12 +227,12 @@ const validRange = (from = 0, to = 0): Fixed | undefined => (from > 0 && to - fr
 
 /** What a view covers until a window is chosen, in seconds. */
 function usualLength(page: Page | undefined): number {
-  if (!WINDOWED.includes(page)) return LONGEST; // These have no picker, and list all their events.
   return page === "incidents" || page === "deploys" || page === "events" ? 30 * 86400 : page === "requests" || page === "traces" ? 3600 : 900;
 }
 
 /** Reads the window: ?w=1h, or ?from=&to= in Unix seconds. */
 export function windowOf({ page, query }: Route): Window {
+  if (!WINDOWED.includes(page)) return { kind: "live", seconds: LONGEST };
   return validRange(Number(query.get("from")), Number(query.get("to"))) ?? { kind: "live", seconds: parseLength(query.get("w") ?? "") ?? usualLength(page) };
 }
 
@@ -286,5 +273,3 @@ export function withKeys(query: URLSearchParams, values: Params): string {
   const s = q.toString();
   return s === "" ? "" : `?${s}`;
 }
-
-export const objectiveHref = ({ group, name }: { group: string; name: string }): string => `/objective?${new URLSearchParams(group ? { group, name } : { unnamed: "true", name })}`;

@@ -20,6 +20,13 @@ type Counted = (typeof FILTERS | typeof EXCLUSIONS)[number];
 export type Condition = keyof typeof LABELS | Counted;
 export type Search = { [Key in Condition]?: Key extends Counted ? Values : string };
 
+declare const saysItsServices: unique symbol;
+
+/** Conditions that say which services and environments they are about. Those of an object literal do not. */
+export type Scope = Search & { readonly [saysItsServices]: true };
+
+export const ALL_SERVICES = {} as Scope;
+
 export const KEYS = [...Object.keys(LABELS), ...EXCLUSIONS] as Condition[];
 
 export const isCounted = (key: string): boolean => COUNTED.has(key);
@@ -36,7 +43,7 @@ export function searchOf(query: URLSearchParams): Search {
   return Object.fromEntries(entries.filter(([, value]) => value));
 }
 
-export const filtersOf = (query: URLSearchParams): Search => Object.fromEntries(Object.entries(searchOf(query)).filter(([key]) => isCounted(key)));
+export const filtersOf = (query: URLSearchParams): Scope => ({ ...ALL_SERVICES, ...Object.fromEntries(Object.entries(searchOf(query)).filter(([key]) => isCounted(key))) });
 
 /** The choices of the views, and the parameters of the API that the page sets by itself. */
 const OTHER_KEYS = ["w", "from", "to", "select", "by", "chart", "compare", "show", "cells", "quotas", "q", "sort", "limit", "since", "until", "step", "top", "rank", "calls", "blame", "brief", "idle", "results", "find", "typed"];
@@ -45,9 +52,9 @@ const OTHER_KEYS = ["w", "from", "to", "select", "by", "chart", "compare", "show
 export const straysOf = (query: URLSearchParams): Params => Object.fromEntries([...query].filter(([key]) => ![...KEYS, ...OTHER_KEYS].includes(key)));
 
 /** The path of Traffic, Requests or Traces, with the conditions of a query that it knows. */
-export function carried(path: string, query: URLSearchParams, isOfTraces = false): string {
+export function carried(path: string, query: URLSearchParams): string {
   const conditions = path === "/traffic" ? filtersOf(query) : { ...searchOf(query), operation: "", tags: "" };
-  return withParams(path, isOfTraces ? { ...conditions, service: "" } : conditions);
+  return withParams(path, conditions);
 }
 
 /** Whether a search names one request. It then covers all stored requests, whatever the window. */

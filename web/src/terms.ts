@@ -58,7 +58,7 @@ export function addToSearch(more: Search, to: Search): Term[] {
 }
 
 /** Narrows a search to a value that was clicked. Routes and prefixes form a union, so a route replaces both. */
-export const narrowed = (s: Search, to: Search = {}): Search => ({ ...s, ...(to.route ? { route_prefix: "" } : {}), ...to });
+export const narrowed = <S extends Search>(s: S, to: Search = {}): S => ({ ...s, ...(to.route ? { route_prefix: "" } : {}), ...to });
 
 /** The conditions that name exactly one thing. */
 export function singles(s: Search): Partial<Record<Condition, string>> {

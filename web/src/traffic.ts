@@ -1,7 +1,8 @@
 // The answers of GET /v1/traffic in the shapes that tiles, charts and tables draw. Pure functions;
 // times are Unix seconds.
 
-import type { KeptRequest, LastMinute, Latency, ReasonCount, TrafficList, TrafficRow } from "./api";
+import type { Certainty, KeptRequest, LastMinute, Latency, ReasonCount, TrafficList, TrafficRow } from "./api";
+import { COUNT, figure, type Figure } from "./figure";
 import { groupValue } from "./members";
 import { type Fixed, fixed } from "./routes";
 import type { Search } from "./search";
@@ -29,14 +30,14 @@ export function reasonsWith(reasons: readonly ReasonCount[], results: readonly K
 }
 
 /** The kinds add up to requests. */
-export type Counts = Record<Kind | "requests", number> & { latency?: Partial<Latency> | null };
+export type Counts = Record<Kind | "requests", number> & { latency?: Partial<Latency> | null; certainty?: Certainty | undefined };
 
 /** These reasons of a backend stand for calls that were never made or never ended. */
 export const NO_CALLS = ["breaker_open", "client_gave_up"];
 
 export function countsOf(row: TrafficRow | undefined, calls = false): Counts {
   const requests = row?.requests ?? 0;
-  const counts = { requests, served: requests, abandoned: 0, client_error: 0, rejected: 0, failed: 0, latency: row?.latency ?? null };
+  const counts = { requests, served: requests, abandoned: 0, client_error: 0, rejected: 0, failed: 0, latency: row?.latency ?? null, certainty: row?.certainty };
   for (const r of reasonsWith(row?.reasons ?? [])) {
     if (calls && NO_CALLS.includes(r.reason)) continue;
     counts[r.kind as Kind] += r.count;
@@ -44,6 +45,9 @@ export function countsOf(row: TrafficRow | undefined, calls = false): Counts {
   }
   return counts;
 }
+
+/** The requests with some results, or all of them. */
+export const countOf = (c: Counts, ...kinds: Kind[]): Figure => figure(COUNT, kinds.length > 0 ? kinds.reduce((n, kind) => n + c[kind], 0) : c.requests, c.certainty);
 
 /** A reason can be reported a step before its request, so a share is capped. */
 export const shareOf = (c: Counts, kind: Kind): number | null => (c.requests > 0 ? Math.min(1, c[kind] / c.requests) : null);

@@ -3,19 +3,21 @@
 import { useState } from "preact/hooks";
 import type { Availability, HarmfulIncident, TrafficPeak } from "../api";
 import { availabilityPath, lastDayProblem, localZone, months, peaksPath, rangeOf } from "../availability";
+import { COUNT, figure, type Figure, RATE, unknown } from "../figure";
 import { Input, named, Select } from "../form/fields";
 import { fieldOf } from "../form/state";
-import { exact, NONE, parseTime, plural, rate, when } from "../format";
+import { NONE, parseTime, plural, when } from "../format";
 import { navigate } from "../navigate";
-import { caveatNotes, outageText, outageTime, rangeText, unplanned, unreportedTime } from "../report";
+import { caveatNotes, outageText, outageTime, rangeText, unplanned, unreportedOf } from "../report";
 import { withKeys } from "../routes";
 import { type Store, useData, useStore } from "../store";
 import "../styles/report.css";
 import { Pending } from "./act";
-import { countColumn, Notes, rangeColumns, shareColumn, timeColumn } from "./budget";
+import { Notes, shareColumn, timeColumn } from "./budget";
+import { type Column, exportOnly, rangeColumns } from "./column";
 import { Days, DaysLegend } from "./days";
 import { sentenceOf } from "./gaps";
-import { type Column, Table } from "./table";
+import { Table } from "./table";
 
 function RangeFields({ store, query, now }: { store: Store; query: URLSearchParams; now: number }) {
   const all = months(now);
@@ -92,15 +94,24 @@ function notesOfAll(list: readonly Availability[], now: number): string[] {
   return [...services].map(([note, names]) => `${isOfAll(names) ? "All services" : names.join(", ")}: ${note}`);
 }
 
+/** Nobody has counted the requests of a time in which no gateway reported. */
+function uncountedOf({
+  outage,
+  uncounted,
+  estimated,
+}: (Availability & { estimated?: boolean }) | HarmfulIncident): Figure {
+  if (!outage?.silent_seconds) return figure(COUNT, uncounted, Boolean(estimated && uncounted) && "about");
+  return uncounted > 0 && !estimated ? figure(COUNT, uncounted, "at_least") : unknown(COUNT);
+}
+
 function columnsOf(list: readonly Availability[], peaks: readonly TrafficPeak[], now: number): Column<Availability>[] {
   const peakOf = (a: Availability) => peaks.find((p) => (p.group ?? "") === a.group);
-  const peakCell = (a: Availability): string => {
+  const withTime = (text: string, a: Availability): string => {
     const peak = peakOf(a);
-    if (!peak) return NONE;
+    if (!peak) return text;
     const mean = peak.step > 60 ? ` in ${peak.step > 3600 ? "a day" : "an hour"}` : "";
-    return `${rate(peak.requests_per_second)}${mean}, ${when(parseTime(peak.time) ?? 0, now)}`;
+    return `${text}${mean}, ${when(parseTime(peak.time) ?? 0, now)}`;
   };
-  const peakRate = (a: Availability) => peakOf(a)?.requests_per_second;
   // An export always has the same columns.
   const hidden = !list.some((a) => a.planned_failed > 0 || a.outage?.planned_seconds);
   return [
@@ -118,28 +129,26 @@ function columnsOf(list: readonly Availability[], peaks: readonly TrafficPeak[],
     { ...timeColumn("unplanned", "Unplanned outage", (a) => unplanned(a.outage)), hidden },
     { ...timeColumn("silent", "Outage perhaps only of telemetry", (a) => a.outage?.silent_seconds ?? 0), hidden: true },
     {
-      ...timeColumn("unreported", "Unreported", (a) => a.unreported_seconds),
+      key: "unreported",
+      label: "Unreported",
       title: "the time in which no gateway reported",
-      cell: (a) => unreportedTime(a.unreported_seconds, a.caveats),
+      figure: (a) => unreportedOf(a.unreported_seconds, a.caveats),
     },
-    countColumn("requests", "Requests", (a) => a.requests),
-    countColumn("failed", "Failed", (a) => a.failed),
+    { key: "requests", label: "Requests", figure: (a) => figure(COUNT, a.requests) },
+    { key: "failed", label: "Failed", figure: (a) => figure(COUNT, a.failed) },
     {
-      ...countColumn("uncounted", "Not counted", (a) => a.uncounted),
+      key: "uncounted",
+      label: "Not counted",
       title: "abandoned, refused or missing in an outage",
-      cell: (a) =>
-        a.outage?.silent_seconds ? (a.uncounted ? `≥ ${exact(a.uncounted)}` : "unknown") : exact(a.uncounted),
+      figure: uncountedOf,
     },
     {
       key: "peak",
       label: "Peak rate",
-      unit: "1/s",
       title: "in the busiest minute, with rejected requests",
-      num: true,
       screenOnly: true,
-      sort: peakRate,
-      raw: peakRate,
-      cell: peakCell,
+      figure: (a) => figure({ ...RATE, name: "1/s" }, peakOf(a)?.requests_per_second),
+      dress: withTime,
     },
     ...rangeColumns<Availability>((a) => a),
   ];
@@ -161,15 +170,9 @@ function declaredUsual(a: Availability): string[] {
 
 /** Lists the incidents of each service in the manager's ranking. */
 function WorstIncidents({ list }: { list: readonly Availability[] }) {
-  const [sort, setSort] = useState("");
   const rows = list.flatMap((a) =>
     (a.worst ?? []).map((incident): Row => ({ ...incident, of: a, service: a.service })),
   );
-  const estimated = (key: "failed" | "uncounted", label: string): Column<Row> => ({
-    ...countColumn(key, label, (r) => r[key]),
-    cell: (r) => (r.estimated && r[key] > 0 ? "about " : "") + exact(r[key]),
-  });
-  const uncounted = estimated("uncounted", "Not counted");
   const outageOf = (r: Row): string =>
     r.outage.seconds > 0 ? outageText(r.outage) : r.planned_failed > 0 ? "0 (planned)" : "0";
   const columns: Column<Row>[] = [
@@ -184,20 +187,19 @@ function WorstIncidents({ list }: { list: readonly Availability[] }) {
     {
       key: "since",
       label: "Start",
-      num: true,
       sort: (r) => r.since,
       cell: (r) => <time dateTime={r.since}>{when(Date.parse(r.since), WITH_YEAR)}</time>,
     },
-    { ...timeColumn("outage", "Outage", (r) => r.outage.seconds), cell: outageOf },
+    { ...timeColumn("outage", "Outage", (r) => r.outage.seconds), dress: (_: string, r: Row) => outageOf(r) },
     { ...timeColumn("planned", "Planned outage", (r) => r.outage.planned_seconds), hidden: true },
-    estimated("failed", "Failed"),
     {
-      ...uncounted,
-      raw: (r) => (r.outage.silent_seconds ? "" : r.uncounted),
-      cell: (r) => (r.outage.silent_seconds ? "unknown" : uncounted.cell(r)),
+      key: "failed",
+      label: "Failed",
+      figure: (r) => figure(COUNT, r.failed, Boolean(r.estimated && r.failed) && "about"),
     },
+    { key: "uncounted", label: "Not counted", figure: uncountedOf },
     { ...timeColumn("silent", "Outage perhaps only of telemetry", (r) => r.outage.silent_seconds), hidden: true },
-    { key: "id", label: "Id", hidden: true, sort: (r) => r.id, cell: (r) => r.id },
+    exportOnly("id", "Id", (r) => r.id),
     ...rangeColumns<Row>((r) => r.of),
   ];
   if (rows.length === 0) return null;
@@ -209,8 +211,6 @@ function WorstIncidents({ list }: { list: readonly Availability[] }) {
         rows={rows}
         brief
         whole
-        sort={sort}
-        onSort={setSort}
         empty=""
         id={(r) => r.id + r.service + r.title}
         testid={(r) => `expense-${r.id}`}
@@ -221,7 +221,6 @@ function WorstIncidents({ list }: { list: readonly Availability[] }) {
 }
 
 export function AvailabilitySection({ store, now }: { store: Store; now: number }) {
-  const [sort, setSort] = useState("");
   const query = useStore(store, (s) => s.route.query);
   const got = useData(store, availabilityPath(query, Date.now()));
   const peaks = useData(store, peaksPath(query, Date.now())).body?.peaks ?? [];
@@ -246,8 +245,6 @@ export function AvailabilitySection({ store, now }: { store: Store; now: number 
           rows={list}
           brief
           whole
-          sort={sort}
-          onSort={setSort}
           id={(a) => a.group}
           testid={(a) => `availability-of-${a.service}`}
           empty={lost ? `This range has no counts.${lost}` : "No gateway has reported in this range."}

@@ -2,54 +2,47 @@
 
 import { useMemo } from "preact/hooks";
 import type { TrafficRow } from "../api";
-import { change, exact, NONE, parseTime, plural, rate, ratio, seconds } from "../format";
+import { figure, type Figure, latencyOf, type Quantile, RATE, SHARE } from "../figure";
+import { NONE, parseTime, plural } from "../format";
 import { byTone, concerns, toneOf, tracedCauseOf } from "../health";
-import { type Answer, countsCalls, sameRange } from "../question";
-import { trafficHref } from "../routes";
+import { SAME_TIME, trafficHref } from "../links";
+import { type Answer, compared, countsCalls, sameRange } from "../question";
 import type { Search } from "../search";
 import { type Store, useNaming, useStore } from "../store";
-import { narrowed, singles } from "../terms";
-import { type Counts, countsOf, DIMENSIONS, type Line, linesOf, reasonsBeyond, reasonsWith, restOf, shareOf } from "../traffic";
+import { narrowed, singles, termsOf } from "../terms";
+import { countOf, type Counts, countsOf, DIMENSIONS, type Line, linesOf, reasonsBeyond, reasonsWith, restOf, shareOf } from "../traffic";
 import { useChoices } from "./choices";
+import { type Column, exportOnly, type FigureColumn, rangeColumns } from "./column";
 import { useEjections } from "./ejections";
 import { useIncidents } from "./incidents";
 import { Mark, Time } from "./marks";
 import { Matrix } from "./matrix";
 import { requestsTrend, useTrends } from "./sparkline";
-import { arrange, type Column, FEW, Table } from "./table";
-import { isRange, type Quantile, quantile } from "../latency";
+import { arrange, FEW, Table } from "./table";
 
-/** The figures that every table of traffic has. With before, three of them get their change. */
-export function countColumns<T>(of: (row: T) => Counts, noun: string, before?: (row: T) => Counts): Column<T>[] {
-  type Figure = (c: Counts) => number | null | undefined;
-  const column = (key: string, label: string, figure: Figure, format: (n: number) => string, minor = false): Column<T> => {
-    const raw = (row: T) => figure(of(row));
-    return { key, label, unit: format === seconds ? "seconds" : "", num: true, minor, sort: raw, raw, cell: (row) => (raw(row) ? format(raw(row) ?? 0) : <span class="zero">{raw(row) ?? NONE}</span>) };
+/** The figures that every table of traffic has. In a comparison, three of them get their earlier value and their change. */
+export function countColumns<T>(of: (row: T) => Counts, noun: string, comparison?: { answer: Answer; before: (row: T) => Counts }): FigureColumn<T>[] {
+  const column = (key: string, label: string, measure: (c: Counts) => Figure, minor = false): FigureColumn<T> => ({ key, label, minor, figure: (row) => measure(of(row)) });
+  const withChange = (key: string, label: string, measure: (c: Counts) => Figure): FigureColumn<T>[] => {
+    if (!comparison) return [column(key, label, measure)];
+    const sides = (row: T) => compared(comparison.answer, measure(of(row)), measure(comparison.before(row)));
+    const dress = (text: string) => <span class="delta">{text}</span>;
+    return [
+      column(key, label, measure),
+      { key: `${key}_before`, label: `${label} before`, isFurther: true, figure: (row) => sides(row).before, dress },
+      { key: `${key}_change`, label: `${label} change`, figure: (row) => sides(row).change, dress },
+    ];
   };
-  const compared = (key: string, label: string, figure: Figure, format: (n: number) => string): Column<T>[] => {
-    if (!before) return [column(key, label, figure, format)];
-    const raw = (row: T) => {
-      const difference = (figure(of(row)) ?? Number.NaN) - (figure(before(row)) ?? Number.NaN);
-      return Number.isNaN(difference) ? null : difference;
-    };
-    const cell = (row: T) => <span class="delta">{change(figure(of(row)), figure(before(row)), format)}</span>;
-    return [column(key, label, figure, format), { key: `${key}_change`, label: `${label} change`, num: true, sort: raw, raw, cell }];
-  };
-  const latency = (name: Quantile, minor = false): Column<T> => {
-    const plain = column(name, name, (c) => c.latency?.[name], seconds, minor);
-    return { ...plain, cell: (row) => (isRange(of(row).latency, name) ? quantile(of(row).latency, name) : plain.cell(row)) };
-  };
-  const latencyChange = compared("p95", "p95", (c) => (isRange(c.latency, "p95") ? null : c.latency?.p95), seconds).slice(1);
+  const minorLatency = (name: Quantile): FigureColumn<T>[] => (comparison ? [] : [column(name, name, (c) => latencyOf(c.latency, name), true)]);
   return [
-    ...compared("requests", noun, (c) => c.requests, exact),
-    column("client_errors", "Client errors", (c) => c.client_error, exact),
-    column("rejected", "Rejected", (c) => c.rejected, exact),
-    ...compared("failed", "Failed", (c) => c.failed, exact),
-    column("share", "Failed share", (c) => shareOf(c, "failed"), ratio),
-    ...(before ? [] : [latency("p50", true)]),
-    latency("p95"),
-    ...latencyChange,
-    ...(before ? [] : [latency("p99", true)]),
+    ...withChange("requests", noun, (c) => countOf(c)),
+    column("client_errors", "Client errors", (c) => countOf(c, "client_error")),
+    column("rejected", "Rejected", (c) => countOf(c, "rejected")),
+    ...withChange("failed", "Failed", (c) => countOf(c, "failed")),
+    column("share", "Failed share", (c) => figure(SHARE, shareOf(c, "failed"))),
+    ...minorLatency("p50"),
+    ...withChange("p95", "p95", (c) => latencyOf(c.latency, "p95")),
+    ...minorLatency("p99"),
   ];
 }
 
@@ -76,7 +69,7 @@ export function BriefTable({ store, answer, table }: { store: Store; answer: Ans
   const by = answer.question.tables[table]?.[0] ?? "endpoint";
   return (
     <section aria-label={`${DIMENSIONS[by]}s`}>
-      <header class="bar"><h2>{DIMENSIONS[by]}s</h2><a href={trafficHref({ ...answer.question.filters, by, chart: "requests" })}>Open in Traffic</a></header>
+      <header class="bar"><h2>{DIMENSIONS[by]}s</h2><a href={trafficHref({ ...answer.question.filters, by, chart: "requests" }, SAME_TIME)}>Open in Traffic</a></header>
       <Breakdown store={store} answer={answer} table={table} lines={useLines(store, answer, table)} />
     </section>
   );
@@ -90,7 +83,7 @@ export function Breakdown({ store, answer, table, lines }: { store: Store; answe
   const { trends, onView } = useTrends(store, whole ? undefined : question.tables[table]?.[0]);
   if (!answer.tables[table]) return <p class="waiting">Reading the table…</p>;
   const [by = [], noun] = [question.tables[table], countsCalls(question, table) ? "Calls" : "Requests"];
-  const href = (filter: Search): string => trafficHref({ ...narrowed(question.filters, filter), compare: question.compare ?? "" });
+  const href = (filter: Search): string => trafficHref({ ...narrowed(question.filters, filter), compare: question.compare ?? "" }, SAME_TIME);
   const one = singles(question.filters);
   const tone = (filter: Search | undefined) => filter && !filter.status ? toneOf(incidents, (i) => concerns(i, filter)) : undefined;
   const isEjected = ({ row }: Line): boolean => {
@@ -107,14 +100,15 @@ export function Breakdown({ store, answer, table, lines }: { store: Store; answe
     },
   }));
   // Beside other tables, the trend takes the room of the minor figures.
-  const figures = countColumns((l: Line) => l, noun, answer.before && ((l) => l.before)).map((c) => ({ ...c, least: c.minor && !whole }));
+  const figures = countColumns((l: Line) => l, noun, answer.before && { answer, before: (l) => l.before }).map((c) => ({ ...c, least: c.minor && !whole }));
   const columns: Column<Line>[] = [...names, ...figures];
   if (!answer.before) {
-    columns.splice(by.length + 1, 0, partColumn(table === 0 ? (answer.course.total?.requests ?? 0) : lines.reduce((sum, l) => sum + l.requests, 0)), RATE);
+    columns.splice(by.length + 1, 0, partColumn(table === 0 ? (answer.course.total?.requests ?? 0) : lines.reduce((sum, l) => sum + l.requests, 0)), MEAN_RATE);
     columns.push({ key: "why", label: by.includes("reason") ? "Details" : "Main reason", sort: (l) => reasonsWith(l.row.reasons ?? [])[0]?.text, cell: (l) => <Why line={l} href={href} named={by.includes("reason")} all={table === 0 ? answer.course.total : undefined} traced={tracedCauseOf(history, filterOf(l))} /> });
   }
-  if (!whole) columns.splice(by.length, 0, requestsTrend(trends, (l) => l.row));
+  if (!whole) columns.splice(by.length, 0, requestsTrend(trends, (l: Line) => l.row));
   if ((by.join() === "consumer" && !Object.keys(question.filters).some((key) => /status|reason/.test(key))) || (question.idle && lines.some((l) => l.requests === 0))) columns.push(LAST_REQUEST);
+  columns.push(...selectionColumns<Line>(answer, table));
   const fields = ({ row, values }: Line) => ({
     name: values.map((v) => v.name), path: row.route ?? "", method: row.method ?? "", group: row.group ?? "", backend: [row.backend ?? "", row.service ?? ""],
     status: String(row.status ?? ""), node: [row.node ?? "", values[by.indexOf("node")]?.name ?? ""], reason: (row.reasons ?? []).flatMap((r) => [r.reason, r.text]),
@@ -128,24 +122,31 @@ export function Breakdown({ store, answer, table, lines }: { store: Store; answe
     <>
       {by.length > 1 && <Matrix store={store} lines={arrange(shown).filter((l) => l.id !== "rest")} noun={noun} href={href} tone={tone} isEjected={isEjected} />}
       <Table
-        {...shown} caption={`${noun} by ${by.join(" and ")}`} brief={!whole} id={(l) => l.id} href={link} empty={`No ${by[0]} matches in this range.`}
+        {...shown} caption={`${noun} by ${by.join(" and ")}`} brief={!whole} id={(l) => l.id} href={link} count={(l) => (l.values.every((v) => v.filter) ? l.requests : undefined)} empty={`No ${by[0]} matches in this range.`}
         onView={(drawn) => onView(drawn.map((l) => l.row))} testid={(l) => `${by.join("-")}-row-${l.values.map((v) => v.id.split("\t")[0]).join("-")}`}
       />
     </>
   );
 }
 
-function partColumn(all: number): Column<Line> {
-  const raw = (l: Line) => (all > 0 ? l.requests / all : null);
-  return { key: "part", label: "Of all", num: true, least: true, sort: raw, raw, cell: (l) => ratio(raw(l)) };
+/** Says in an export what its rows were selected by. */
+function selectionColumns<T>(answer: Answer, table: number): Column<T>[] {
+  const filters = termsOf(answer.question.filters).map((t) => `${t.key}=${t.value}`).join(", ");
+  const earlier = answer.before?.tables[table];
+  const columns = [
+    ...rangeColumns<T>(() => answer.tables[table] ?? answer.course),
+    exportOnly<T>("filters", "Filters", () => filters),
+    ...(earlier ? rangeColumns<T>(() => earlier).map((c) => ({ ...c, key: `${c.key}-before`, label: `${c.label} (before)` })) : []),
+  ];
+  return columns.map((c) => ({ ...c, isFurther: true }));
 }
 
-const RATE: Column<Line> = {
-  key: "rate", label: "Mean rate", unit: "per second", num: true, least: true, sort: (l) => l.requests, raw: (l) => l.requests && l.row.requests_per_second, cell: (l) => rate(l.requests ? l.row.requests_per_second : null),
-};
+const partColumn = (all: number): Column<Line> => ({ key: "part", label: "Of all", least: true, figure: (l) => figure(SHARE, all > 0 ? l.requests / all : null) });
+
+const MEAN_RATE: Column<Line> = { key: "rate", label: "Mean rate", least: true, figure: (l) => figure(RATE, l.requests && l.row.requests_per_second, l.certainty) };
 
 const LAST_REQUEST: Column<Line> = {
-  key: "last", label: "Last request", title: "An endpoint's time is rounded down, for old ones to the day in UTC.", num: true,
+  key: "last", label: "Last request", title: "An endpoint's time is rounded down, for old ones to the day in UTC.",
   sort: (l) => parseTime(l.row.last_request) ?? (l.requests > 0 ? Number.MAX_VALUE : 0),
   cell: (l) => (l.row.last_request ? <Time at={parseTime(l.row.last_request)} now={Date.now()} /> : l.requests > 0 ? <span class="zero">in this range</span> : "none stored"),
 };

@@ -1,39 +1,40 @@
 // The parts that availability, objectives and their trials share.
 
-import { useState } from "preact/hooks";
 import type { BudgetExpense } from "../api";
-import { exact, parseTime } from "../format";
+import { COUNT, figure, type Figure, type Unit } from "../figure";
+import { parseTime } from "../format";
 import { goodShare, outageTime } from "../report";
+import type { Column, FigureColumn } from "./column";
 import { Shape, Time } from "./marks";
-import { type Column, Table } from "./table";
+import { Table } from "./table";
 
 export const percent = (share: number): string =>
   `${(100 * share).toLocaleString("en", { maximumFractionDigits: Math.abs(share) < 1 ? 1 : 0 })} %`;
 
-export function countColumn<T>(key: string, label: string, of: (row: T) => number): Column<T> {
-  return { key, label, num: true, sort: of, raw: of, cell: (row) => exact(of(row)) };
+export const PERCENT: Unit = { name: "%", write: (n) => percent(n / 100) };
+export const SECONDS: Unit = { name: "s", write: outageTime };
+
+export function countColumn<T>(key: string, label: string, of: (row: T) => number): FigureColumn<T> {
+  return { key, label, figure: (row) => figure(COUNT, of(row)) };
 }
 
-export function timeColumn<T>(key: string, label: string, seconds: (row: T) => number): Column<T> {
-  return { ...countColumn(key, label, seconds), unit: "s", cell: (row) => outageTime(seconds(row)) };
+export function timeColumn<T>(key: string, label: string, seconds: (row: T) => number): FigureColumn<T> {
+  return { key, label, figure: (row) => figure(SECONDS, seconds(row)) };
 }
 
 /** The share of good requests. of returns all requests and the bad ones. */
-export function shareColumn<T>(key: string, label: string, of: (row: T) => [number, number]): Column<T> {
-  const share = (row: T): number | null => {
+export function shareColumn<T>(key: string, label: string, of: (row: T) => [number, number]): FigureColumn<T> {
+  const share = (row: T): Figure => {
     const [requests, bad] = of(row);
-    return requests > 0 ? Math.floor((1e8 * (requests - bad)) / requests) / 1e6 : null;
+    const unit: Unit = { name: "%", write: () => goodShare(requests, bad) };
+    return figure(unit, Math.floor((1e8 * (requests - bad)) / requests) / 1e6);
   };
-  return { key, label, unit: "%", num: true, sort: share, raw: share, cell: (row) => goodShare(...of(row)) };
+  return { key, label, figure: share };
 }
 
-/** Gives an export the range of its rows, in whole seconds. */
-export function rangeColumns<T>(of: (row: T) => { since: string; until: string }): Column<T>[] {
-  const column = (key: "since" | "until", label: string): Column<T> => {
-    const time = (row: T): string => of(row)[key].replace(/\.\d+/, "");
-    return { key: `range-${key}`, label, hidden: true, sort: time, cell: time };
-  };
-  return [column("since", "From"), column("until", "Up to, but not including")];
+/** A part of a budget, of which 1 is all. */
+export function spentColumn<T extends { spent: number }>(): FigureColumn<T> {
+  return { key: "spent", label: "Of budget", figure: (row) => figure(PERCENT, 100 * row.spent) };
 }
 
 /** Shows each sentence once. Plain ones are footnotes, on which nobody must act. */
@@ -58,24 +59,16 @@ interface ExpensesProps {
 }
 
 export function Expenses({ kind, list, path, now }: ExpensesProps) {
-  const [sort, setSort] = useState("");
   const columns: Column<BudgetExpense>[] = [
     { key: "title", label: kind, wrap: true, sort: (e) => e.title, cell: (e) => e.title },
     {
       key: "since",
       label: "Start",
-      num: true,
       sort: (e) => e.since,
       cell: (e) => <Time at={parseTime(e.since)} now={now} />,
     },
-    {
-      key: "bad",
-      label: "Failed or slow",
-      num: true,
-      sort: (e) => e.bad,
-      cell: (e) => (e.estimated ? "about " : "") + exact(e.bad),
-    },
-    { key: "spent", label: "Of budget", num: true, sort: (e) => e.spent, cell: (e) => percent(e.spent) },
+    { key: "bad", label: "Failed or slow", figure: (e) => figure(COUNT, e.bad, e.estimated && "about") },
+    spentColumn(),
   ];
   if (list.length === 0) return null;
   return (
@@ -85,8 +78,6 @@ export function Expenses({ kind, list, path, now }: ExpensesProps) {
         columns={columns}
         rows={list}
         brief
-        sort={sort}
-        onSort={setSort}
         empty=""
         id={(e) => e.id + e.since + e.title}
         testid={(e) => `expense-${e.id}`}

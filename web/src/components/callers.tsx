@@ -1,13 +1,14 @@
 // Who has made some traced requests, and how long those took.
 
-import { useState } from "preact/hooks";
 import type { RequestSummary, TracedCaller } from "../api";
-import { exact, plural, ratio, seconds } from "../format";
+import { COUNT, figure, SHARE } from "../figure";
+import { exact, plural, seconds } from "../format";
 import type { Path } from "../need";
 import type { Search } from "../search";
 import { type Store, useData } from "../store";
 import { Pending } from "./act";
-import { type Column, Table } from "./table";
+import type { Column } from "./column";
+import { Table } from "./table";
 
 interface Props {
   store: Store;
@@ -75,14 +76,10 @@ interface RankingProps {
 }
 
 function Ranking({ noun, word, mark, busiest, count, requests, href }: RankingProps) {
-  const [sort, setSort] = useState("");
-  const figure = (key: "requests" | "rejected" | "failed", label: string): Column<TracedCaller> => ({
+  const counted = (key: "requests" | "rejected" | "failed", label: string): Column<TracedCaller> => ({
     key,
     label,
-    num: true,
-    sort: (c) => c[key],
-    raw: (c) => c[key],
-    cell: (c) => exact(c[key]),
+    figure: (c) => figure(COUNT, c[key]),
   });
   const name = (c: TracedCaller) => (
     <span>
@@ -91,10 +88,10 @@ function Ranking({ noun, word, mark, busiest, count, requests, href }: RankingPr
   );
   const columns: Column<TracedCaller>[] = [
     { key: "name", label: "Name", sort: (c) => c.name, raw: (c) => c.name, cell: name },
-    figure("requests", "Requests"),
-    { key: "share", label: "Share", num: true, sort: (c) => c.requests, cell: (c) => ratio(c.requests / requests) },
-    figure("rejected", "Rejected"),
-    figure("failed", "Failed"),
+    counted("requests", "Requests"),
+    { key: "share", label: "Share", figure: (c) => figure(SHARE, c.requests / requests) },
+    counted("rejected", "Rejected"),
+    counted("failed", "Failed"),
   ];
   const isCut = busiest.length < count;
   const title = isCut ? `The busiest ${exact(busiest.length)} of ${plural(count, word)}` : plural(count, word);
@@ -110,8 +107,7 @@ function Ranking({ noun, word, mark, busiest, count, requests, href }: RankingPr
         id={(c) => c.name}
         testid={(c) => `${noun}-row-${c.name}`}
         href={href}
-        sort={sort}
-        onSort={setSort}
+        count={(c) => c.requests}
         empty="None."
         brief
       />

@@ -1,7 +1,8 @@
 // The TLS certificates that a node has in use.
 
 import type { Certificate } from "../api";
-import { PlainTable } from "./table";
+import type { Column } from "./column";
+import { Table } from "./table";
 import { hoverTime, NONE, parseTime, span } from "../format";
 
 /** From here on the alert BinnacleNodeCertificateEnds fires. */
@@ -16,29 +17,19 @@ export function Expiry({ certificate, now }: { certificate: Certificate; now: nu
 
 export function Certificates({ list, now }: { list: readonly Certificate[]; now: number }) {
   if (list.length === 0) return null;
+  const columns: Column<Certificate>[] = [
+    { key: "names", label: "Names", wrap: true, sort: (c) => c.names?.[0], cell: (c) => c.names?.join(", ") || NONE },
+    { key: "use", label: "Use", sort: (c) => c.use, cell: (c) => c.use },
+    { key: "expiry", label: "Expiry", sort: (c) => parseTime(c.expires), cell: (c) => <Expiry certificate={c} now={now} /> },
+    { key: "issuer", label: "Issuer", wrap: true, sort: (c) => c.issuer, cell: (c) => c.issuer || NONE },
+    { key: "serial", label: "Serial", wrap: true, sort: (c) => c.serial, cell: (c) => <code>{c.serial}</code> },
+    { key: "file", label: "File", wrap: true, sort: (c) => c.file, cell: (c) => <code>{c.file}</code> },
+  ];
   return (
     <section aria-labelledby="certificates-title" data-testid="certificates">
       <header class="bar"><h2 id="certificates-title">Certificates</h2></header>
       {list.map((c) => c.problem && <p key={c.use + c.file} class="note"><strong class="tone-warn">The new content of {c.file} is ignored</strong>: {c.problem}</p>)}
-      <PlainTable name="Certificates">
-        <table class="rows">
-          <thead>
-            <tr>{["Names", "Use", "Expiry", "Issuer", "Serial", "File"].map((name) => <th key={name} scope="col">{name}</th>)}</tr>
-          </thead>
-          <tbody>
-            {list.map((c) => (
-              <tr key={c.use + c.file}>
-                <th scope="row" class="wrap">{c.names?.join(", ") || NONE}</th>
-                <td data-label="Use">{c.use}</td>
-                <td data-label="Expiry"><Expiry certificate={c} now={now} /></td>
-                <td data-label="Issuer" class="wrap">{c.issuer || NONE}</td>
-                <td data-label="Serial" class="wrap"><code>{c.serial}</code></td>
-                <td data-label="File" class="wrap"><code>{c.file}</code></td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      </PlainTable>
+      <Table caption="Certificates" columns={columns} rows={list} id={(c) => c.use + c.file} testid={(c) => `certificate-row-${c.use}`} empty="" />
     </section>
   );
 }

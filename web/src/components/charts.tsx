@@ -6,15 +6,16 @@ import { useMemo, useState } from "preact/hooks";
 import { extent, needsLog } from "../axis";
 import { markOf, marksScope } from "../deploys";
 import type { Exemplar } from "../exemplars";
+import { COUNT, figure, quantile, write } from "../figure";
 import { between, clock, exact, ratio, seconds, short, span, when } from "../format";
-import { traceHref } from "../routes";
-import type { Search } from "../search";
+import { SAME_TIME, traceHref } from "../links";
+import type { Scope, Search } from "../search";
 import { managerNow, type Store, useEvents, useStore } from "../store";
 import { type Counts, KINDS, nameOfResult, shareOf, type Step } from "../traffic";
 import { plain } from "../words";
 import { useMedia, WALL } from "./media";
 import { type Dot, type Line, type Mark, Plot, PLOT_INSET, type PlotProps } from "./plot";
-import { quantile } from "../latency";
+import { scopeAmong } from "../members";
 
 const BEFORE: Line = { label: "before", stroke: "before", width: 1 };
 const COUNT_LINES: readonly Line[] = [...KINDS.map((kind) => ({ label: nameOfResult(kind), stroke: kind, bar: true })), BEFORE];
@@ -29,7 +30,7 @@ const LATENCY_LINES: readonly Line[] = QUANTILES.map((q) => ({ label: q, stroke:
 export interface FrameProps extends Pick<PlotProps, "periods" | "selected" | "onSelect" | "onReset"> {
   store: Store;
   /** The filters of its traffic, with groups in place of services. */
-  filters: Search;
+  filters: Scope;
   title: ComponentChildren;
   noun: string;
   choice?: ComponentChildren;
@@ -78,20 +79,20 @@ export function Charts({ store, filters, title, noun, choice, steps, total, befo
       latency: [time, ...QUANTILES.map((q) => steps.map((s) => s.latency?.[q] ?? null))],
     };
   }, [steps, before]);
-  const dots = useMemo(() => (exemplars ?? []).map(dotOf), [exemplars]);
+  const dots = useMemo(() => (exemplars ?? []).map((e) => dotOf(e, filters)), [exemplars]);
   const marks = useMarks(store, axis, filters);
   const scale = useMedia(WALL) ? 1.75 : 1;
   const step = steps[hover ?? -1];
   const [at, earlier] = step ? [step, columns.earlier[hover ?? -1]] : [total, before?.total];
   const length = stepLength(steps);
   const shared = { ...axis, ...selection, marks, onHover: setHover };
-  const kinds = KINDS.filter((kind) => !RARE.includes(kind) || total[kind] > 0).map((kind) => ({ line: { label: nameOfResult(kind), stroke: kind }, value: exact(Math.max(0, at[kind])) }));
+  const kinds = KINDS.filter((kind) => !RARE.includes(kind) || total[kind] > 0).map((kind) => ({ line: { label: nameOfResult(kind), stroke: kind }, value: write(figure(COUNT, Math.max(0, at[kind]), at.certainty)) }));
   const quantiles = QUANTILES.map((q) => ({ line: { label: q, stroke: q }, value: quantile(at.latency, q) }));
   const compared = (value: (c: Counts) => string) => (earlier ? [{ line: BEFORE, value: value(earlier) }] : []);
   return (
     <section class="charts" aria-labelledby="charts-title">
       <ChartsHeader title={title} choice={choice} steps={steps} step={step} />
-      <Chart title={`${noun}, in steps of ${length}`} above={<Marks marks={marks} {...axis} />} legend={[...kinds.reverse(), ...compared((c) => exact(c.requests))]}>
+      <Chart title={`${noun}, in steps of ${length}`} above={<Marks marks={marks} {...axis} />} legend={[...kinds.reverse(), ...compared((c) => write(figure(COUNT, c.requests, c.certainty)))]}>
         <Plot
           {...shared} testid="chart-requests" label={`${noun} in steps of ${length}: ${exact(total.requests)} in all`} lines={COUNT_LINES} columns={columns.counts}
           atLeast={4} format={countTick} height={120 * scale}
@@ -102,7 +103,7 @@ export function Charts({ store, filters, title, noun, choice, steps, total, befo
       </Chart>
       <Chart title="Latency" legend={[...quantiles, ...(dots.length > 0 ? [{ line: { label: "one request", stroke: "exemplar" }, value: "" }] : [])]}>
         <Plot
-          {...shared} testid="chart-latency" label={`Latency: p95 ${seconds(total.latency?.p95)}`} lines={LATENCY_LINES} columns={columns.latency} dots={dots} withTimes
+          {...shared} testid="chart-latency" label={`Latency: p95 ${quantile(total.latency, "p95")}`} lines={LATENCY_LINES} columns={columns.latency} dots={dots} withTimes
           log={needsLog(extent([...columns.latency.slice(1), dots.map((d) => d.value)]))} atLeast={0.001} format={seconds} height={120 * scale}
         />
       </Chart>
@@ -111,8 +112,8 @@ export function Charts({ store, filters, title, noun, choice, steps, total, befo
 }
 
 /** An exemplar as a point that leads to its trace. */
-function dotOf(e: Exemplar): Dot {
-  return { time: e.time, value: e.value, href: traceHref(e.trace), failed: e.failed, label: `${e.name}, ${seconds(e.value)} at ${clock(e.time * 1000, true)}${e.failed ? ", failed" : ""}: open its trace` };
+function dotOf(e: Exemplar, filters: Scope): Dot {
+  return { time: e.time, value: e.value, href: traceHref({ trace_id: e.trace }, scopeAmong(filters), SAME_TIME), failed: e.failed, label: `${e.name}, ${seconds(e.value)} at ${clock(e.time * 1000, true)}${e.failed ? ", failed" : ""}: open its trace` };
 }
 
 export function Chart({ title, legend, above, children }: { title: string; legend: readonly { line: Line; value: string }[]; above?: ComponentChildren; children: ComponentChildren }) {

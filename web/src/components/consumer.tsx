@@ -1,20 +1,22 @@
 // The card of one consumer with its quotas, and the exports of usage.
 
-import { useState } from "preact/hooks";
 import { may, mayReadRequests } from "../access";
 import { eraseConsumer, resetQuotas } from "../actions";
 import type { QuotaWindow } from "../api";
-import { exact, parseTime, plural } from "../format";
+import { COUNT, figure } from "../figure";
+import { parseTime, plural } from "../format";
+import { requestsHref } from "../links";
 import { during } from "../need";
 import type { Question } from "../question";
 import { everPath, quotasPath } from "../resources";
-import { requestsHref, withKey } from "../routes";
+import { withKey } from "../routes";
 import { managerNow, type Store, useData, useStore } from "../store";
 import { plurals, singles } from "../terms";
 import { Act, Pending, Progress } from "./act";
+import { type Column, exportOnly } from "./column";
 import { Time } from "./marks";
 import { More } from "./more";
-import { type Column, Table } from "./table";
+import { Table } from "./table";
 
 export function ConsumerCard({ store, name }: { store: Store; name: string }) {
   const query = useStore(store, (s) => s.route.query);
@@ -57,7 +59,7 @@ export function ReportedUsers({ store, question }: { store: Store; question: Que
 /** The manager's exports say whether their counts are final. They know no revision, status or reason, and one value of each other filter. */
 export function UsageExports({ question: { window, filters } }: { question: Question }) {
   const params = { ...singles(filters), by: filters.consumer ? "consumer,endpoint" : "" };
-  const link = (format: string) => <a href={during("/v1/consumers/export", window, { ...params, format })} download data-testid={`export-${format}`}>{format.toUpperCase()}</a>;
+  const link = (format: string) => <a href={during("/v1/consumers/export", window, { ...params, format, bom: format === "csv" ? "true" : "" })} download data-testid={`export-${format}`}>{format.toUpperCase()}</a>;
   return (
     <p class="aside">
       A consumer is a verified caller, named after its API key, its Basic user, or the <code>azp</code> or <code>client_id</code> of its JWT; the setting <code>@consumer</code> changes that.
@@ -68,7 +70,6 @@ export function UsageExports({ question: { window, filters } }: { question: Ques
 
 /** Quotas are read on request: only a node can tell whether its group has any, and the manager waits for one. */
 function Quotas({ store, name, group }: { store: Store; name: string; group: string }) {
-  const [sort, setSort] = useState("");
   const got = useData(store, quotasPath(group, name));
   const now = managerNow(store.state, Date.now());
   const items = got.body?.items ?? [];
@@ -76,10 +77,11 @@ function Quotas({ store, name, group }: { store: Store; name: string; group: str
   const columns: Column<QuotaWindow>[] = [
     { key: "quota", label: "Quota", sort: (q) => q.quota, cell: (q) => <>{q.quota}{q.key && <span class="aside"> key {q.key}</span>}</> },
     { key: "tier", label: "Tier", sort: (q) => q.tier, cell: (q) => q.tier },
-    { key: "amount", label: "Limit", num: true, sort: (q) => q.amount, cell: (q) => `${exact(q.amount)} per ${q.unit}` },
-    { key: "used", label: "Used", num: true, sort: (q) => q.used, cell: (q) => exact(q.used) },
-    { key: "remaining", label: "Remaining", num: true, sort: (q) => q.remaining, raw: (q) => q.remaining, cell: (q) => (q.remaining > 0 ? exact(q.remaining) : <span class="tone-warn">used up</span>) },
-    { key: "refill", label: "Refills", num: true, sort: (q) => parseTime(q.refill), cell: (q) => <Time at={parseTime(q.refill)} now={now} /> },
+    { key: "amount", label: "Limit", figure: (q) => figure(COUNT, q.amount), dress: (text, q) => `${text} per ${q.unit}` },
+    { ...exportOnly<QuotaWindow>("period", "Limit per", (q) => q.unit), isFurther: true },
+    { key: "used", label: "Used", figure: (q) => figure(COUNT, q.used) },
+    { key: "remaining", label: "Remaining", figure: (q) => figure(COUNT, q.remaining), dress: (text, q) => (q.remaining > 0 ? text : <span class="tone-warn">{text}, used up</span>) },
+    { key: "refill", label: "Refills", sort: (q) => parseTime(q.refill), cell: (q) => <Time at={parseTime(q.refill)} now={now} /> },
   ];
   return (
     <section aria-label={`Quotas in ${group}`} data-testid="quotas">
@@ -87,7 +89,7 @@ function Quotas({ store, name, group }: { store: Store; name: string; group: str
         <Pending what="The quotas" state={got.state} problem={got.problem} has={got.body !== undefined}>
           <Table
             caption="Quotas" columns={columns} rows={items} id={(q) => JSON.stringify([q.quota, q.tier, q.key, q.unit])} testid={(q) => `quota-row-${q.quota}`}
-            sort={sort} onSort={setSort} empty="Nothing was charged to this consumer in the current periods."
+            empty="Nothing was charged to this consumer in the current periods."
           />
           {may(store.state.me, "operator", "", group) && (
             <div class="actions">

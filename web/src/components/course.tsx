@@ -3,7 +3,7 @@
 import { useMemo, useRef } from "preact/hooks";
 import type { LastMinute, TrafficList } from "../api";
 import { exemplarsNeed } from "../exemplars";
-import { between, plural } from "../format";
+import { between, plural, when } from "../format";
 import { concerns, periodOf } from "../health";
 import { navigate } from "../navigate";
 import { type Answer, answerNeed, asUnderstood, countsCalls, type Question, questionOf } from "../question";
@@ -42,6 +42,13 @@ export function Course({ store, got, lastMinute }: { store: Store; got: Loaded<A
   );
 }
 
+/** Ends the sentence about the earlier range of a comparison. */
+function lackOf({ total, partial, data_since: since }: TrafficList): string {
+  if (!total?.requests) return ", of which no traffic is stored";
+  if (!partial) return "";
+  return `, which is only partly stored${since ? `, from ${when(Date.parse(since), Date.now(), true)} on` : ""}, so the counts are not compared`;
+}
+
 function Drawn({ store, answer, lastMinute }: { store: Store; answer: Answer; lastMinute: LastMinute | undefined }) {
   const query = useStore(store, (s) => s.route.query);
   const { question, course } = answer;
@@ -71,7 +78,7 @@ function Drawn({ store, answer, lastMinute }: { store: Store; answer: Answer; la
     <>
       <Incomplete store={store} list={course} />
       <Tiles store={store} answer={answer} total={now.total} last={question.window.kind === "live" ? now.steps.findLast((s) => !s.partial) : undefined} before={before?.total} lastMinute={lastMinute} />
-      {then && <p class="aside" data-testid="compared">Compared with {between(then.from * 1000, then.to * 1000, Date.now())}{before?.total.requests === 0 && ", of which no traffic is stored"}.</p>}
+      {then && <p class="aside" data-testid="compared">Compared with {between(then.from * 1000, then.to * 1000, Date.now())}{answer.before && lackOf(answer.before.course)}.{course.partial && " This range is only partly stored, so its counts are not compared."}</p>}
       {stopped.length > 0 && <p class="aside">Not among these calls: {stopped.map((r) => `${plural(r.count, "attempt")} (${r.text})`).join(", ")}.</p>}
       {answer.ranked ? <SeriesCharts {...frame} answer={answer} ranked={answer.ranked} /> : <Charts {...frame} steps={steps} total={now.total} before={before} exemplars={exemplars} />}
       {selected && <Differences store={store} question={question} selected={selected} />}

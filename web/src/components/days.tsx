@@ -2,9 +2,10 @@
 
 import type { Availability, AvailabilityDay } from "../api";
 import { plural } from "../format";
-import { groupValue } from "../members";
+import { viewHref } from "../links";
+import { scopeOfGroups } from "../members";
 import { goodShare, outageText, unplanned } from "../report";
-import { withParams } from "../routes";
+import { rangeOf } from "../traffic";
 
 /** A day has many failures from this share on, as a service's row in the overview does. */
 const MANY_FAILURES = 0.01;
@@ -30,8 +31,6 @@ function wordsOf(d: AvailabilityDay): string {
   return `${d.date}: ${counts}${d.outage?.seconds ? `, in outage for ${outageText(d.outage)}` : ""}`;
 }
 
-const unix = (time: string): string => String(Math.floor(Date.parse(time) / 1000));
-
 /** A day with failures or an outage leads to its incidents. */
 export function Days({ of }: { of: Availability }) {
   return (
@@ -39,7 +38,7 @@ export function Days({ of }: { of: Availability }) {
       {(of.days ?? []).map((d) => {
         const shared = { class: `day-${kindOf(d)}`, title: wordsOf(d) };
         if (d.failed === 0 && !d.outage?.seconds) return <span key={d.date} {...shared} />;
-        const href = withParams("/incidents", { from: unix(d.since), to: unix(d.until), group: groupValue(of.group) });
+        const href = viewHref("incidents", scopeOfGroups([of.group]), rangeOf(d));
         return <a key={d.date} {...shared} href={href} aria-label={shared.title} />;
       })}
     </div>

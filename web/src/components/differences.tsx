@@ -4,9 +4,10 @@ import { useEffect, useRef } from "preact/hooks";
 import { mayReadRequests } from "../access";
 import type { TrafficDifference } from "../api";
 import { asDuration, between, exact, seconds, span } from "../format";
+import { requestsHref, SAME_TIME, trafficHref } from "../links";
 import { countsCalls, differencesPath, type Question, withResults } from "../question";
-import { type Fixed, lengthOf, requestsHref, trafficHref, withKey, withWindow } from "../routes";
-import type { Search } from "../search";
+import { type Fixed, lengthOf, withKey, withWindow } from "../routes";
+import { ALL_SERVICES, type Search } from "../search";
 import { type Store, useData, useNaming, useStore } from "../store";
 import { narrowed } from "../terms";
 import { type Dimension, valueOf } from "../traffic";
@@ -34,7 +35,7 @@ export function Differences({ store, question, selected }: { store: Store; quest
         <h2 id="differences-title">What is different in {between(selected.from * 1000, selected.to * 1000, Date.now())}</h2>
         <span class="aside">against the {span(lengthOf(selected) * 1000)} before; bars show each value's part of the change</span>
         <span class="apart" data-sets-window>
-          {Object.keys(question.filters).length > 0 && <a class="button" href={`${trafficHref({}, question.window)}&select=${selected.from}-${selected.to}`} data-testid="unfiltered">Look in all traffic</a>}
+          {Object.keys(question.filters).length > 0 && <a class="button" href={trafficHref({ ...ALL_SERVICES, select: `${selected.from}-${selected.to}` }, question.window)} data-testid="unfiltered">Look in all traffic</a>}
           <a class="button" href={location.pathname + withWindow(query, selected)} data-testid="zoom">Zoom in</a>
           <a class="button" href={location.pathname + withKey(query, "select", "")}>Close</a>
         </span>
@@ -52,7 +53,7 @@ export function Differences({ store, question, selected }: { store: Store; quest
                   return (
                     <li key={v.by + id} data-by={v.by} title={`${exact(v.expected)} → ${exact(v.count)}`}>
                       <span class="aside">{v.by}</span>
-                      <a href={trafficHref({ ...narrowed(question.filters, filter), select: query.get("select") ?? "" })}><bdi>{name}</bdi></a>
+                      <a href={trafficHref({ ...narrowed(question.filters, filter), select: query.get("select") ?? "" }, SAME_TIME)}><bdi>{name}</bdi></a>
                       <span class="share" aria-hidden="true"><span class={`swatch-${d.what}`} style={{ width: `${100 * v.share}%` }} /></span>
                       <span class="num">{Math.round(100 * v.share)}&nbsp;%</span>
                       {requests(d, filter)}

@@ -11,8 +11,9 @@ import type { Search } from "../search";
 import { managerNow, type Store, useData, useStore } from "../store";
 import { singles } from "../terms";
 import { Pending } from "./act";
+import type { Column } from "./column";
 import { Time } from "./marks";
-import { type Column, Table } from "./table";
+import { Table } from "./table";
 
 export function EndpointCard({ store, question }: { store: Store; question: Question }) {
   const groups = groupsOfEndpoint(question, store.state.me, useStore(store, (s) => s.data));
@@ -58,7 +59,6 @@ function Fields({ change: { change, fields = [] } }: { change: EndpointChange })
 function Changes({ store, group, e }: { store: Store; group: string; e: Search }) {
   const got = useData(store, changesPath(group, e));
   const revisions = useData(store, revisionsPath(group)).body?.items;
-  const [sort, setSort] = useState("");
   const now = managerNow(store.state, Date.now());
   const href = ({ revision }: EndpointChange): string => {
     const parent = revisions?.find((r) => r.number === revision)?.parent;
@@ -80,7 +80,7 @@ function Changes({ store, group, e }: { store: Store; group: string; e: Search }
       <Pending what="The revisions" state={got.state} problem={got.problem} has={got.body !== undefined}>
         <Table
           caption="Revisions" columns={columns} rows={got.body?.items ?? []} id={(c) => String(c.revision)} testid={(c) => `change-row-${c.revision}`}
-          href={href} sort={sort} onSort={setSort} empty="No revision has changed this endpoint."
+          href={href} empty="No revision has changed this endpoint."
         />
       </Pending>
     </section>

@@ -2,18 +2,19 @@
 
 import type { KeptRequest } from "../api";
 import { NONE, parseTime, seconds } from "../format";
-import { requestHref } from "../routes";
+import { type LinkTime, traceHref } from "../links";
+import type { Scope } from "../search";
 import { Time } from "./marks";
 
 /** A request whose trace has expired has no link. */
-export function ExampleRequest({ r, now }: { r: KeptRequest; now: number }) {
+export function ExampleRequest({ r, scope, time, now }: { r: KeptRequest; scope: Scope; time: LinkTime; now: number }) {
   const name = `${r.method} ${r.path}`;
   return (
     <li>
       <Time at={parseTime(r.time)} now={now} exact />
       <span>
         {r.trace_id ? (
-          <a href={requestHref(r)} data-testid="example">
+          <a href={traceHref(r, scope, time)} data-testid="example">
             {name}
           </a>
         ) : (

@@ -4,18 +4,21 @@ import { useMemo } from "preact/hooks";
 import type { Incident, Node, NodeState, TrafficList } from "../api";
 import { buildOf, NONE, parseTime, when } from "../format";
 import { byTone, concerns, toneOf } from "../health";
-import { nodeHref, trafficHref } from "../routes";
+import { SAME_TIME, trafficHref } from "../links";
+import { nodeHref } from "../routes";
+import { ALL_SERVICES } from "../search";
 import { managerNow, type Store, useStore } from "../store";
 import { countsOf } from "../traffic";
 import { trendsOf } from "../trends";
 import { countColumns } from "./breakdown";
 import { Expiry } from "./certificates";
 import { useChoices } from "./choices";
+import type { Column } from "./column";
 import { useIncidents } from "./incidents";
 import { Mark, StateMark } from "./marks";
 import { useChosenGroups } from "./names";
 import { latencyTrend, requestsTrend, useTrends } from "./sparkline";
-import { type Column, FEW, Table } from "./table";
+import { FEW, Table } from "./table";
 
 /** "no data since 02:41" where there was some once. */
 function Silence({ since, now }: { since: number | undefined; now: number }) {
@@ -55,11 +58,11 @@ function nodeColumns(now: number, incidents: readonly Incident[], traffic: Colum
       ),
     },
     { key: "group", label: "Service", sort: (n) => n.service || n.group, cell: (n) => <span class="name short">{n.service || n.group || NONE}</span> },
-    { key: "revision", label: "Revision", sort: (n) => n.ledger?.applied?.number, raw: (n) => n.ledger?.applied?.number, cell: (n) => <span class={revisionOf(n).off ? "tone-warn" : undefined}>{revisionOf(n).text}</span> },
+    { key: "revision", label: "Revision", sort: (n) => n.ledger?.applied?.number, raw: (n) => String(n.ledger?.applied?.number ?? ""), cell: (n) => <span class={revisionOf(n).off ? "tone-warn" : undefined}>{revisionOf(n).text}</span> },
     { key: "address", label: "Address", minor: true, least: true, sort: (n) => n.address, cell: (n) => n.address || NONE },
     ...traffic,
     {
-      key: "last_seen", label: "Data", title: "newest telemetry", num: true, sort: (n) => parseTime(n.activity?.last_seen), minor: true,
+      key: "last_seen", label: "Data", title: "newest telemetry", sort: (n) => parseTime(n.activity?.last_seen), raw: (n) => n.activity?.last_seen ?? "", minor: true,
       cell: (n) => {
         const seen = parseTime(n.activity?.last_seen);
         return seen !== undefined && now - seen < LIVE_MS ? <span title={when(seen, now)}>live</span> : <Silence since={seen} now={now} />;
@@ -105,7 +108,7 @@ export function NodesTable({ store, whole, traffic, steps }: { store: Store; who
   return (
     <Table
       caption="Gateways" columns={columns} rows={nodes} brief={!whole} {...choices} onView={(drawn) => inView.onView(drawn.map((n) => ({ node: n.id })))}
-      id={(n) => n.id} testid={(n) => `node-row-${n.id}`} href={(n) => (known.has(n.id) ? nodeHref(n.id) : trafficHref({ node: n.id }))}
+      id={(n) => n.id} testid={(n) => `node-row-${n.id}`} href={(n) => (known.has(n.id) ? nodeHref(n.id) : trafficHref({ ...ALL_SERVICES, node: n.id }, SAME_TIME))}
       order={(a, b) => BADNESS[a.state] - BADNESS[b.state] || byTone(tone(a), tone(b)) || (a.name || a.id).localeCompare(b.name || b.id, "en", { numeric: true })}
       {...(whole || nodes.length > FEW ? { fields: nodeFields, fieldNames: NODE_FIELDS, hint: "state:down group:eu" } : {})}
       empty={live ? <>No gateway has sent telemetry yet. <a href="/senders">Add one</a></> : "Loading…"}

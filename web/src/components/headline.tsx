@@ -4,8 +4,10 @@ import { useRef } from "preact/hooks";
 import type { Alert, Headline as HeadlineBody, Incident, Overview, ServiceHeadline, Trouble } from "../api";
 import { plural } from "../format";
 import { mayReturn } from "../health";
+import { SAME_TIME, viewHref } from "../links";
 import { type Answer, atMomentOf } from "../question";
 import { alertsPath, headlineNeed } from "../resources";
+import { ALL_SERVICES } from "../search";
 import { toneOfService, verdictOf } from "../services";
 import { managerNow, type Store, useData, useStore } from "../store";
 import { Attention, isCritical, needsAction, Notes } from "./attention";
@@ -58,7 +60,9 @@ export function Headline({ store, overview, services, troubles, held, past, answ
       {current.length > 0 && <IncidentList store={store} incidents={cards(current)} cards />}
       {current.length > MOST_INCIDENTS && (
         <p>
-          <a href="/incidents">{plural(current.length - MOST_INCIDENTS, "more incident")}</a>
+          <a href={viewHref("incidents", ALL_SERVICES, SAME_TIME)}>
+            {plural(current.length - MOST_INCIDENTS, "more incident")}
+          </a>
         </p>
       )}
       {current[0] && <Example store={store} incident={current[0]} />}

@@ -4,9 +4,11 @@ import { useMemo, useState } from "preact/hooks";
 import type { Incident, Phrase } from "../api";
 import { and, exact, parseTime, plural, span, when } from "../format";
 import { mayReturn, TONES, worstOf } from "../health";
+import { traceHref, trafficHref } from "../links";
+import { scopeOfGroups } from "../members";
 import { type Answer, atMomentOf } from "../question";
 import { examplePath, incidentsPath } from "../resources";
-import { consumerHref, incidentHref, requestHref, windowLabel } from "../routes";
+import { around, incidentHref, type Window, windowLabel } from "../routes";
 import type { Search } from "../search";
 import { managerNow, type Store, useData, useNow, useStore, useWindow } from "../store";
 import { Pending } from "./act";
@@ -35,6 +37,9 @@ export function useIncidents(store: Store, ended = false): readonly Incident[] {
   const past = useData(store, incidentsPath(w)).body?.items;
   return useMemo(() => (w.kind === "fixed" || ended ? (past ?? []).filter((i) => i.severity !== "info") : (current ?? [])), [w.kind, current, past]);
 }
+
+/** The time that the links of an incident show. now is in milliseconds. */
+export const timeOf = ({ since, until }: Incident, now: number): Window => around(Date.parse(since) / 1000, until ? Date.parse(until) / 1000 : undefined, now / 1000);
 
 export const lasted = (i: Incident, now: number): string => span((parseTime(i.until) ?? now) - (parseTime(i.since) ?? now));
 
@@ -94,14 +99,14 @@ export function IncidentList({ store, incidents, cards }: { store: Store; incide
 }
 
 /** Says how many requests and consumers an incident has harmed, who was hit worst, and how often it returned. */
-function Harm({ incident: i }: { incident: Incident }) {
+function Harm({ incident: i, now }: { incident: Incident; now: number }) {
   const counts = [i.card?.requests, i.reported_users && `at least ${plural(i.reported_users, "reported user")}`, i.consumer_count && plural(i.consumer_count, "consumer")].filter(Boolean).join(" and ");
   if (!counts && !i.returns) return null;
   return (
     <p class="harm" data-testid="harm">
       {counts && `Affected: ${counts}.`}
       {i.consumers?.map((c, n, all) => (
-        <span key={c.name}>{n === 0 ? " Worst hit: " : ", "}<a href={consumerHref(c.name)}><bdi>{c.name}</bdi></a> ({c.estimated && "about "}{exact(c.requests)}){n === all.length - 1 && "."}</span>
+        <span key={c.name}>{n === 0 ? " Worst hit: " : ", "}<a href={trafficHref({ ...scopeOfGroups(i.groups), consumer: c.name }, timeOf(i, now))}><bdi>{c.name}</bdi></a> ({c.estimated && "about "}{exact(c.requests)}){n === all.length - 1 && "."}</span>
       ))}
       {i.returns ? ` The cause returned ${i.returns === 1 ? "once" : plural(i.returns, "time")}.` : null}
     </p>
@@ -114,7 +119,7 @@ export function Example({ store, incident }: { store: Store; incident: Incident 
   if (!incident.examples) return null;
   return (
     <p class="example">
-      {r && <a href={requestHref(r)} data-testid="example">Example: {r.method} {r.path}</a>}
+      {r && <a href={traceHref(r, scopeOfGroups(incident.groups), timeOf(incident, managerNow(store.state, Date.now())))} data-testid="example">Example: {r.method} {r.path}</a>}
       {r?.error && <code class="errortext">{r.error}</code>}
       <a href={incident.examples} data-testid="examples">All affected requests</a>
       <UserLinks store={store} incident={incident} label="All affected users" />
@@ -135,7 +140,7 @@ function IncidentNotes({ store, incidents }: { store: Store; incidents: readonly
       {incidents.map((i) => (
         <div key={i.key + i.since} class={i.severity === "critical" ? "note concern concern-bad" : "note concern"} data-testid="concern">
           <p><Phrases phrases={sentenceOf(i)} now={now} /> {i.id && <a href={incidentHref(i)}>Open incident {i.id}</a>}</p>
-          <Harm incident={i} />
+          <Harm incident={i} now={now} />
           <Example store={store} incident={i} />
         </div>
       ))}

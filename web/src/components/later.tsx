@@ -9,19 +9,29 @@ interface Props<P> {
   props: P;
 }
 
+/** The components that have arrived, by the functions that load them. They are drawn at once from then on. */
+const arrived = new Map<unknown, unknown>();
+
+export async function fetchCode(load: () => Promise<unknown>): Promise<void> {
+  arrived.set(load, await load());
+}
+
 export function Later<P extends object>({ what, load, props }: Props<P>) {
-  const [code, setCode] = useState<{ View: ComponentType<P> } | "failed">();
+  const [state, setState] = useState<"loading" | "ready" | "failed">("loading");
   useEffect(() => {
-    const show = (View: ComponentType<P>): void => setCode({ View });
-    load().then(show, () => setCode("failed"));
+    fetchCode(load).then(
+      () => setState("ready"),
+      () => setState("failed"),
+    );
   }, [load]);
-  if (code === undefined) return <p class="waiting">Loading the {what}…</p>;
-  if (code === "failed") {
+  const View = arrived.get(load) as ComponentType<P> | undefined;
+  if (View) return <View {...props} />;
+  if (state === "failed") {
     return (
       <p class="problem" role="alert">
         The {what} cannot be loaded. The manager may be unreachable or may have been upgraded. Reload the page.
       </p>
     );
   }
-  return <code.View {...props} />;
+  return <p class="waiting">Loading the {what}…</p>;
 }

@@ -8,7 +8,7 @@ import { type Line, shareOf, type Value } from "../traffic";
 import { Choice } from "./choices";
 import { Mark } from "./marks";
 import { compare } from "./table";
-import { quantile } from "../latency";
+import { quantile } from "../figure";
 
 /** More rows and columns are left to the table below. Up to few columns have room for level names. */
 const MOST = { rows: 100, columns: 40, few: 8 };

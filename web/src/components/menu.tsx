@@ -1,9 +1,11 @@
 // The navigation: seven entries, of which some have several views. Those that need a managed gateway appear with the first one.
 
 import { lacks } from "../access";
-import { type Page, withSameWindow } from "../routes";
+import { scopeOfView } from "../navigate";
+import { type Page, parseRoute, withKeys, withSameWindow } from "../routes";
 import { carried } from "../search";
 import { type Store, useManaged, useStore } from "../store";
+import { useMembers } from "./names";
 
 interface Tab {
   href: string;
@@ -59,8 +61,12 @@ const FILTERED: readonly (Page | undefined)[] = ["traffic", "requests", "traces"
 function Links({ store, name, tabs }: { store: Store; name: string; tabs: readonly Tab[] }) {
   const route = useStore(store, (s) => s.route);
   const offered = useOffered(store, tabs);
-  const href = (t: Tab): string =>
-    withSameWindow(t.pages[0] !== route.page && FILTERED.includes(route.page) && FILTERED.includes(t.pages[0]) ? carried(t.href, route.query, route.page === "traces") : t.href, route);
+  useMembers(store); // They decide about the scope of a search for traces.
+  const href = (t: Tab): string => {
+    const keepsFilters = t.pages[0] !== route.page && FILTERED.includes(route.page) && FILTERED.includes(t.pages[0]);
+    const { query } = parseRoute(keepsFilters ? carried(t.href, route.query) : t.href);
+    return withSameWindow(t.href + withKeys(query, scopeOfView(store.state)), route);
+  };
   return (
     <nav aria-label={name}>
       {offered.map((t) => <a key={t.href} href={href(t)} aria-current={t.pages.some((p) => p === route.page) ? "page" : undefined}>{t.label}</a>)}

@@ -3,7 +3,7 @@
 import { useMemo } from "preact/hooks";
 import type { ServiceMember } from "../api";
 import { membersPath, optionsOf, scopeOf } from "../members";
-import type { Search } from "../search";
+import type { Scope } from "../search";
 import { type Store, useData, useStore } from "../store";
 import { Select } from "./choices";
 import { Notices } from "./notices";
@@ -15,7 +15,7 @@ export const useMembers = (store: Store): readonly ServiceMember[] =>
   useData(store, membersPath()).body?.items ?? NO_MEMBERS;
 
 /** The services that the view's address selects, as parameters for the manager. */
-export function useScope(store: Store): Search {
+export function useScope(store: Store): Scope {
   const query = useStore(store, (s) => s.route.query);
   return useMemo(() => scopeOf(query), [query]);
 }

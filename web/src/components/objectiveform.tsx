@@ -11,24 +11,26 @@ import { Input, Select } from "../form/fields";
 import { Button, Form } from "../form/form";
 import { isSame } from "../form/merge";
 import { type FormState, useForm } from "../form/state";
-import { exact, parseTime, plural, seconds, when } from "../format";
+import { parseTime, plural, seconds, when } from "../format";
+import { objectiveHref } from "../links";
 import { lookup } from "../lookup";
 import { navigate } from "../navigate";
 import { caveatNotes, goodShare, LATENCIES, outageText, unreportedTime } from "../report";
 import { allObjectivesPath } from "../resources";
-import { objectiveHref, withKeys } from "../routes";
+import { withKeys } from "../routes";
 import { type Doing, type Store, useData, useStore } from "../store";
 import { Act, Progress } from "./act";
-import { Expenses, Notes, percent } from "./budget";
+import { countColumn, Expenses, Notes, percent, spentColumn } from "./budget";
+import type { Column } from "./column";
 import { useMembers } from "./names";
-import { type Column, Table } from "./table";
+import { Table } from "./table";
 
 const DAYS: Column<BudgetDay>[] = [
   { key: "date", label: "Day", sort: (d) => d.date, cell: (d) => d.date },
-  { key: "requests", label: "Requests", num: true, sort: (d) => d.requests, cell: (d) => exact(d.requests) },
-  { key: "failed", label: "Failed", num: true, sort: (d) => d.failed, cell: (d) => exact(d.failed) },
-  { key: "slow", label: "Slow", num: true, sort: (d) => d.slow, cell: (d) => exact(d.slow) },
-  { key: "spent", label: "Of budget", num: true, sort: (d) => d.spent, cell: (d) => percent(d.spent) },
+  countColumn("requests", "Requests", (d) => d.requests),
+  countColumn("failed", "Failed", (d) => d.failed),
+  countColumn("slow", "Slow", (d) => d.slow),
+  spentColumn(),
 ];
 
 function notesOf(trial: ObjectiveTrial, now: number): string[] {
@@ -53,7 +55,6 @@ function notesOf(trial: ObjectiveTrial, now: number): string[] {
 }
 
 function Trial({ trial, now }: { trial: ObjectiveTrial; now: number }) {
-  const [sort, setSort] = useState("");
   const bad = trial.failed + trial.slow;
   const days = (trial.days ?? []).filter((d) => d.spent > 0);
   return (
@@ -74,8 +75,6 @@ function Trial({ trial, now }: { trial: ObjectiveTrial; now: number }) {
             columns={DAYS}
             rows={days}
             brief
-            sort={sort}
-            onSort={setSort}
             id={(d) => d.date}
             testid={(d) => `day-${d.date}`}
             empty=""

@@ -3,14 +3,21 @@
 import { Fragment } from "preact";
 import type { IncidentOrigin } from "../api";
 import { exact, plural, seconds } from "../format";
-import { traceHref } from "../routes";
+import { type LinkTime, traceHref } from "../links";
+import type { Scope } from "../search";
 
-export function Origins({ origins, followsDeploy }: { origins: readonly IncidentOrigin[]; followsDeploy: boolean }) {
+interface Shared {
+  followsDeploy: boolean;
+  scope: Scope;
+  time: LinkTime;
+}
+
+export function Origins({ origins, ...shared }: Shared & { origins: readonly IncidentOrigin[] }) {
   const title = origins.every((o) => o.doubt) ? "Where the traces end" : origins.every((o) => o.doubt || o.waits) ? "Where requests wait" : "Origin";
   return (
     <section aria-label={title}>
       <header class="bar"><h2>{title}</h2></header>
-      <ol class="panel part">{origins.map((o) => <Origin key={`${o.service} ${o.call} ${o.doubt}`} o={o} followsDeploy={followsDeploy} />)}</ol>
+      <ol class="panel part">{origins.map((o) => <Origin key={`${o.service} ${o.call} ${o.doubt}`} o={o} {...shared} />)}</ol>
     </section>
   );
 }
@@ -28,7 +35,7 @@ function doubtOf(o: IncidentOrigin, followsDeploy: boolean): string {
   return followsDeploy ? "The traces end here. Check first what the deploy has changed in this call." : "The traces end here, so the cause may lie further on.";
 }
 
-function Origin({ o, followsDeploy }: { o: IncidentOrigin; followsDeploy: boolean }) {
+function Origin({ o, followsDeploy, scope, time }: Shared & { o: IncidentOrigin }) {
   const hops = ["gateway", ...(o.path ?? [])];
   const only = [o.only?.version && `version ${o.only.version}`, o.only?.instance && `instance ${o.only.instance}`].filter(Boolean).join(", ");
   const end = o.doubt ? "hop hop-doubt" : o.waits ? "hop hop-awaited" : "hop hop-origin";
@@ -43,7 +50,7 @@ function Origin({ o, followsDeploy }: { o: IncidentOrigin; followsDeploy: boolea
         ))}
         <span>{o.delay ? `${seconds(o.delay)} more than usual` : o.error}</span>
         <span class="aside">{o.traces} of {o.examined} traces</span>
-        {o.trace_id && <a href={traceHref(o.trace_id)}>Open a trace</a>}
+        {o.trace_id && <a href={traceHref({ trace_id: o.trace_id }, scope, time)}>Open a trace</a>}
       </div>
       {o.waits && <p data-testid="waits">{waiting(o)}</p>}
       {o.in_transit && <p>Most of that time passes between its spans and those of its neighbors, so the network may be at fault.</p>}

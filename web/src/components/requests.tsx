@@ -2,19 +2,24 @@
 
 import type { ComponentChildren } from "preact";
 import type { KeptRequest } from "../api";
-import { exact, NONE, parseTime, seconds } from "../format";
-import { requestHref, traceHref, withKeys } from "../routes";
+import { COUNT, figure, LATENCY, NUMBER } from "../figure";
+import { NONE, parseTime } from "../format";
+import { SAME_TIME, traceHref } from "../links";
+import { scopeOfView } from "../navigate";
+import { withKeys } from "../routes";
 import type { Search } from "../search";
 import { managerNow, type Store, useNodeNames } from "../store";
 import type { TraceView } from "../trace";
 import { nameOfResult, reasonOf } from "../traffic";
 import { useChoices } from "./choices";
+import type { Column } from "./column";
 import { Shape, Time } from "./marks";
 import { Scatter } from "./scatter";
-import { type Column, Table } from "./table";
+import { Table } from "./table";
 
 export function RequestTable({ store, requests, empty }: { store: Store; requests: readonly KeptRequest[]; empty: ComponentChildren }) {
   const [choices, nameOf, now] = [useChoices(store, true), useNodeNames(store), managerNow(store.state, Date.now())];
+  const href = (r: KeptRequest): string => traceHref(r, scopeOfView(store.state), SAME_TIME);
   const filter = (key: keyof Search, value: string | undefined, name = value) =>
     value ? <a href={withKeys(store.state.route.query, { trace_id: "", request_id: "", [key]: value })} title="Add this filter"><bdi>{name}</bdi></a> : NONE;
   const why = (r: KeptRequest) => (r.reason ? (
@@ -23,8 +28,8 @@ export function RequestTable({ store, requests, empty }: { store: Store; request
   const columns: Column<KeptRequest>[] = [
     { key: "path", label: "Request", sort: (r) => r.path, cell: (r) => <span title={r.path}><span class={`swatch swatch-${r.result}`} title={nameOfResult(r.result ?? "")} />{r.method} {r.path}</span> },
     { key: "time", label: "Time", sort: (r) => parseTime(r.time), cell: (r) => <Time at={parseTime(r.time)} now={now} exact /> },
-    { key: "status", label: "Status", num: true, sort: (r) => r.status, cell: (r) => r.status || NONE },
-    { key: "duration", label: "Duration", unit: "seconds", num: true, sort: (r) => r.duration, raw: (r) => r.duration, cell: (r) => seconds(r.duration) },
+    { key: "status", label: "Status", figure: (r) => figure(NUMBER, r.status || undefined) },
+    { key: "duration", label: "Duration", figure: (r) => figure(LATENCY, r.duration) },
     { key: "reason", label: "Reason", wrap: true, sort: reasonOf, cell: why },
     { key: "consumer", label: "Consumer", sort: (r) => r.consumer, cell: (r) => <span class="message">{filter("consumer", r.consumer)}{r.consumer_is_reported && <span class="aside"> reported</span>}</span> },
     { key: "client", label: "Client", sort: (r) => r.client, cell: (r) => filter("client", r.client) },
@@ -32,10 +37,10 @@ export function RequestTable({ store, requests, empty }: { store: Store; request
   ];
   return (
     <div class="found">
-      <Scatter points={requests.map((r) => ({ name: `${r.method} ${r.path}`, href: requestHref(r), time: Date.parse(r.time), duration: r.duration, kind: r.result ?? "served" }))} />
+      <Scatter points={requests.map((r) => ({ name: `${r.method} ${r.path}`, href: href(r), time: Date.parse(r.time), duration: r.duration, kind: r.result ?? "served" }))} />
       <Table
         {...choices} caption="Requests" columns={columns.filter((c) => c.key !== "consumer" || requests.some((r) => r.consumer))} rows={requests}
-        id={(r) => r.trace_id + r.span_id} testid={(r) => `request-row-${r.span_id}`} href={requestHref} empty={empty}
+        id={(r) => r.trace_id + r.span_id} testid={(r) => `request-row-${r.span_id}`} href={href} empty={empty}
       />
     </div>
   );
@@ -50,12 +55,13 @@ function resultOfTrace(t: TraceView): keyof typeof TRACE_TONES {
 }
 
 export function TraceTable({ store, traces, empty }: { store: Store; traces: readonly TraceView[]; empty: string }) {
+  const href = (t: TraceView): string => traceHref({ trace_id: t.id }, scopeOfView(store.state), SAME_TIME);
   return (
     <div>
-      <Scatter points={traces.map((t) => ({ name: t.name, href: traceHref(t.id), time: t.start / 1000, duration: t.duration / 1e6, kind: resultOfTrace(t) }))} />
+      <Scatter points={traces.map((t) => ({ name: t.name, href: href(t), time: t.start / 1000, duration: t.duration / 1e6, kind: resultOfTrace(t) }))} />
       <Table
         {...useChoices(store, true)} caption="Traces" columns={traceColumns(managerNow(store.state, Date.now()))} rows={traces} order={(a, b) => b.start - a.start}
-        id={(t) => t.id} testid={(t) => `trace-row-${t.id}`} href={(t) => traceHref(t.id)} empty={empty}
+        id={(t) => t.id} testid={(t) => `trace-row-${t.id}`} href={href} empty={empty}
       />
     </div>
   );
@@ -65,10 +71,10 @@ function traceColumns(now: number): Column<TraceView>[] {
   return [
     { key: "name", label: "Trace", sort: (t) => t.name, cell: (t) => <><Shape tone={TRACE_TONES[resultOfTrace(t)]} /> {t.name}</> },
     { key: "service", label: "Service", sort: (t) => t.service, cell: (t) => t.service },
-    { key: "status", label: "Status", num: true, sort: (t) => Number(t.status), cell: (t) => <span class={Number(t.status) >= 500 ? "tone-bad" : undefined}>{t.status || "–"}</span> },
-    { key: "duration", label: "Duration", unit: "seconds", num: true, sort: (t) => t.duration, raw: (t) => t.duration / 1e6, cell: (t) => seconds(t.duration / 1e6) },
-    { key: "spans", label: "Spans", num: true, sort: (t) => t.rows.length, cell: (t) => exact(t.rows.length) },
-    { key: "errors", label: "Failed spans", num: true, sort: (t) => t.errors, cell: (t) => <span class={t.errors > 0 ? "tone-bad" : undefined}>{exact(t.errors)}</span> },
+    { key: "status", label: "Status", figure: (t) => figure(NUMBER, Number(t.status) || undefined), dress: (text, t) => <span class={Number(t.status) >= 500 ? "tone-bad" : undefined}>{text}</span> },
+    { key: "duration", label: "Duration", figure: (t) => figure(LATENCY, t.duration / 1e6) },
+    { key: "spans", label: "Spans", figure: (t) => figure(COUNT, t.rows.length) },
+    { key: "errors", label: "Failed spans", figure: (t) => figure(COUNT, t.errors), dress: (text, t) => <span class={t.errors > 0 ? "tone-bad" : undefined}>{text}</span> },
     { key: "id", label: "Id", minor: true, sort: (t) => t.id, raw: (t) => t.id, cell: (t) => <code>{t.id.slice(0, 16)}</code> },
     { key: "start", label: "Started", sort: (t) => t.start, cell: (t) => <Time at={t.start / 1000} now={now} exact /> },
   ];

@@ -3,9 +3,10 @@
 import { useMemo, useState } from "preact/hooks";
 import type { TrafficList } from "../api";
 import { extent, needsLog } from "../axis";
-import { and, exact, seconds } from "../format";
+import { COUNT, figure, quantile, write } from "../figure";
+import { and, seconds } from "../format";
+import { SAME_TIME, trafficHref } from "../links";
 import { type Answer, countsCalls, questionOf, RANKS } from "../question";
-import { trafficHref } from "../routes";
 import { REST, restDwarfs, type Series, seriesOf } from "../series";
 import { type Store, useNaming, useStore } from "../store";
 import { narrowed } from "../terms";
@@ -14,7 +15,6 @@ import { axisOf, ChartsHeader, countTick, type FrameProps, Marks, middleOf, step
 import { Choice, Select } from "./choices";
 import { useMedia, WALL } from "./media";
 import { type Line, Plot, type PlotProps } from "./plot";
-import { quantile } from "../latency";
 
 /** Chooses between the total and the grouping, and which rows get a line if not all can. */
 export function ChartChoice({ store, hasRest }: { store: Store; hasRest: boolean }) {
@@ -73,10 +73,10 @@ export function SeriesCharts({ store, filters, title, noun, choice, answer, rank
                   <tr key={s.id}>
                     <th scope="row">
                       <span class={`swatch swatch-${lineOf(s, i).stroke}`} aria-hidden="true" />
-                      {s.filter ? <a href={trafficHref(narrowed(question.filters, s.filter))}><bdi>{s.name}</bdi></a> : s.name}
+                      {s.filter ? <a href={trafficHref(narrowed(question.filters, s.filter), SAME_TIME)}><bdi>{s.name}</bdi></a> : s.name}
                     </th>
-                    <td>{exact(at.requests)}</td>
-                    <td>{exact(failures.of(at))}</td>
+                    <td>{write(figure(COUNT, at.requests, at.certainty))}</td>
+                    <td>{write(figure(COUNT, failures.of(at), at.certainty))}</td>
                     <td data-value={p95(at)}>{quantile(at.latency, "p95")}</td>
                   </tr>
                 );

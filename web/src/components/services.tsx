@@ -3,13 +3,14 @@
 import { useMemo, useState } from "preact/hooks";
 import { may } from "../access";
 import type { LastMinute, ServiceChange, ServiceHeadline, TrafficList } from "../api";
-import { exact, NONE, parseTime, plural, rate, ratio } from "../format";
+import { figure, quantile, RATE, write } from "../figure";
+import { exact, NONE, parseTime, plural, ratio } from "../format";
 import { stoppedGroups } from "../gaps";
 import { TONES } from "../health";
-import { quantile } from "../latency";
+import { SAME_TIME, trafficHref, viewHref } from "../links";
 import { linesOfGroup } from "../matchers";
 import { filtersOfGroup, groupValue } from "../members";
-import { trafficHref } from "../routes";
+import { ALL_SERVICES, type Scope } from "../search";
 import { receiversOf, serviceTrendsNeed, stateWords, toneOfService } from "../services";
 import { type Store, useData, useWindow } from "../store";
 import { countsOf, shareOf, type Step } from "../traffic";
@@ -77,7 +78,9 @@ export function Services({ store, services, course, now }: Props) {
         )}
         <span data-testid="receivers">
           {receiversOf(services).join(" ")}{" "}
-          <a href={may(store.state.me, "admin") ? "/receivers" : "/incidents"}>Receivers</a>
+          <a href={may(store.state.me, "admin") ? "/receivers" : viewHref("incidents", ALL_SERVICES, SAME_TIME)}>
+            Receivers
+          </a>
         </span>
         {shown.some((s) => stopped.includes(s.group)) && <span data-testid="stops">* {STOPS}</span>}
       </p>
@@ -121,7 +124,8 @@ function Row({ store, service: s, steps, hasStopped, now }: RowProps) {
   const tone = toneOfService(s);
   const counts = countsOf(s.last_minute?.traffic);
   const members = useMembers(store);
-  const link = members.length > 1 ? trafficHref(filtersOfGroup(members, s.group)) : s.link;
+  const scope = members.length > 1 ? filtersOfGroup(members, s.group) : ALL_SERVICES;
+  const link = members.length > 1 ? trafficHref(scope, SAME_TIME) : s.link;
   const presets = [{ label: s.name, lines: linesOfGroup(members, s.group) }];
   const isCalm = !tone && s.state !== "failures";
   return (
@@ -138,9 +142,9 @@ function Row({ store, service: s, steps, hasStopped, now }: RowProps) {
       </th>
       <td data-col="state">
         <State service={s} />
-        <Watch service={s} now={now} />
+        <Watch service={s} scope={scope} now={now} />
         {s.spent_budgets && (
-          <a class="unwatched aside" href="/objectives" data-testid="spent-budget">
+          <a class="unwatched aside" href={viewHref("objectives", scope, SAME_TIME)} data-testid="spent-budget">
             error budget spent
           </a>
         )}
@@ -157,7 +161,7 @@ function Row({ store, service: s, steps, hasStopped, now }: RowProps) {
         <Sparkline kind={LATENCY} steps={steps} />
       </td>
       <td data-col="runs">
-        <Runs service={s} />
+        <Runs service={s} scope={scope} />
       </td>
       <td data-col="change">
         {s.last_change ? <Change change={s.last_change} now={now} /> : <span class="zero">{NONE}</span>}
@@ -171,9 +175,8 @@ function Row({ store, service: s, steps, hasStopped, now }: RowProps) {
 
 /** A minute that lacks some counts gives a rate that is too low. */
 function rateOf(minute: LastMinute | undefined): string {
-  if (!minute) return NONE;
-  const perSecond = minute.traffic.requests_per_second ?? 0;
-  return (minute.partial && perSecond > 0 ? "≥\u00a0" : "") + rate(perSecond);
+  const perSecond = minute && (minute.traffic.requests_per_second ?? 0);
+  return write(figure(RATE, perSecond, Boolean(minute?.partial && perSecond) && "at_least"));
 }
 
 function State({ service: s }: { service: ServiceHeadline }) {
@@ -194,10 +197,10 @@ function State({ service: s }: { service: ServiceHeadline }) {
 }
 
 /** Says so if nobody would hear of an outage. That a manager has no receiver at all stands below the table. */
-function Watch({ service: s, now }: { service: ServiceHeadline; now: number }) {
+function Watch({ service: s, scope, now }: { service: ServiceHeadline; scope: Scope; now: number }) {
   if (!s.unheard && !s.silenced_until) return null;
   return (
-    <a class="unwatched tone-warn" href="/incidents" data-testid="unwatched">
+    <a class="unwatched tone-warn" href={viewHref("incidents", scope, SAME_TIME)} data-testid="unwatched">
       {s.unheard && "alerts reach nobody"}
       {s.unheard && s.silenced_until && ", "}
       {s.silenced_until && (
@@ -209,15 +212,17 @@ function Watch({ service: s, now }: { service: ServiceHeadline; now: number }) {
   );
 }
 
-function Runs({ service: { versions = [], serving, expected, drained } }: { service: ServiceHeadline }) {
-  if (expected + (drained ?? 0) === 0) return <a href="/nodes">no gateway reports</a>;
+function Runs({ service, scope }: { service: ServiceHeadline; scope: Scope }) {
+  const { versions = [], serving, expected, drained } = service;
+  const href = viewHref("nodes", scope, SAME_TIME);
+  if (expected + (drained ?? 0) === 0) return <a href={href}>no gateway reports</a>;
   const version = versions.map((v) => v.replace(/^version /, "")).join(", ");
   const gateways =
     serving < expected ? `${exact(serving)} of ${plural(expected, "gateway")}` : plural(serving, "gateway");
   return (
     <>
       {version && <bdi>{version} </bdi>}
-      <a class="aside" href="/nodes">
+      <a class="aside" href={href}>
         {version && "on "}
         {gateways}
         {drained ? `, ${exact(drained)} drained` : ""}

@@ -4,6 +4,8 @@ import { may } from "../access";
 import type { Silence } from "../api";
 import { Button, useDialog } from "../form/form";
 import { parseTime, when } from "../format";
+import { SAME_TIME, viewHref } from "../links";
+import { ALL_SERVICES } from "../search";
 import type { Doing } from "../store";
 import { Progress } from "./act";
 import { Later } from "./later";
@@ -33,8 +35,8 @@ function outcome(d: Doing) {
   const start = parseTime(s.window?.from ?? s.starts_at) ?? 0;
   return (
     <>
-      <a href="/incidents">The silence</a> {s.state === "active" ? "is active" : `begins ${when(start, d.at)}`}.{" "}
-      {s.warnings?.join(" ")}
+      <a href={viewHref("incidents", ALL_SERVICES, SAME_TIME)}>The silence</a>{" "}
+      {s.state === "active" ? "is active" : `begins ${when(start, d.at)}`}. {s.warnings?.join(" ")}
     </>
   );
 }

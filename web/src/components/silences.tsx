@@ -10,10 +10,11 @@ import { lookup } from "../lookup";
 import { scoped, silencesPath } from "../resources";
 import { type Store, useData } from "../store";
 import { Act, Pending, Progress } from "./act";
+import type { Column } from "./column";
 import { Time } from "./marks";
 import { useScope } from "./names";
 import { SilenceButton, SilenceDialog } from "./silencebutton";
-import { type Column, Table } from "./table";
+import { Table } from "./table";
 
 const WEEK = 7;
 
@@ -64,7 +65,6 @@ const endOf = (s: Silence): string => s.window?.until ?? s.ends_at;
 
 export function Silences({ store, now }: { store: Store; now: number }) {
   const got = useData(store, scoped(silencesPath, useScope(store)));
-  const [sort, setSort] = useState("");
   // The dialog stands outside the table, so that it outlasts the buttons of a silence that ends.
   const dialog = useDialog();
   const [opened, setOpened] = useState<Silence>();
@@ -100,7 +100,7 @@ export function Silences({ store, now }: { store: Store; now: number }) {
     { key: "end", label: "End", sort: endOf, cell: (s) => <Time at={parseTime(endOf(s))} now={now} /> },
     { key: "why", label: "Reason", wrap: true, sort: (s) => s.reason, cell: (s) => s.reason },
     { key: "author", label: "Author", sort: (s) => s.author, cell: (s) => <Author silence={s} now={now} /> },
-    { key: "act", label: "Action", sort: (s) => s.state, cell: end },
+    { key: "act", label: "", title: "Action", sort: () => null, cell: end },
   ];
   return (
     <section aria-labelledby="silences-title" data-testid="silences">
@@ -125,8 +125,6 @@ export function Silences({ store, now }: { store: Store; now: number }) {
           rows={got.body?.items ?? []}
           id={(s) => s.id}
           testid={(s) => `silence-row-${s.id}`}
-          sort={sort}
-          onSort={setSort}
           empty="Nothing is silenced."
         />
       </Pending>

@@ -7,7 +7,7 @@ import { questionOf } from "../question";
 import { type Store, useData, useStore } from "../store";
 import type { Dimension, Step } from "../traffic";
 import { covering, selectorOf, trendNeed, type Trends, trendsOf } from "../trends";
-import type { Column } from "./table";
+import type { Column } from "./column";
 
 /** The trends of a table by one dimension. The table tells onView which rows it draws. The last trends stay while the next are loading. */
 export function useTrends(store: Store, by: Dimension | undefined) {

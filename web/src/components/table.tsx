@@ -1,38 +1,12 @@
 // The one table: sortable headers, a filter box, 32 px rows, only the visible
 // rows drawn when there are many, and cards on a phone (by the style sheet).
 
-import { type ComponentChildren, render } from "preact";
+import { type ComponentChildren, Fragment } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { saveCSV } from "../csv";
 import { exact } from "../format";
 import { type Fields, matches, parseFilter } from "../filter";
-
-export interface Column<T> {
-  key: string;
-  /** Empty for a column of actions: it is not sorted, and title names it for a screen reader. */
-  label: string;
-  /** Explains the column on hover. */
-  title?: string;
-  /** The unit of raw, which an export adds to the label. */
-  unit?: string;
-  /** Numbers stand right. */
-  num?: boolean;
-  /** Long text that may take several lines. */
-  wrap?: boolean;
-  /** Left out when the screen is too narrow for all columns. */
-  minor?: boolean;
-  /** Left out a little before that. */
-  least?: boolean | undefined;
-  /** Left out of a printed report. */
-  screenOnly?: boolean;
-  /** Only an export has it. */
-  hidden?: boolean;
-  /** What to sort by; null and undefined sort last either way. */
-  sort: (row: T) => number | string | null | undefined;
-  cell: (row: T) => ComponentChildren;
-  /** The exact value behind a cell, for exports. */
-  raw?: (row: T) => number | string | null | undefined;
-}
+import { cellOf, type Column, exportedName, exportOf, orderOf } from "./column";
 
 export interface TableProps<T> {
   /** Names the table for a screen reader. */
@@ -46,15 +20,19 @@ export interface TableProps<T> {
   fieldNames?: readonly string[];
   /** An example of a filter. */
   hint?: string;
-  /** Filter and sorting ("-errors" is descending), and how they change. */
+  /** Filter and sorting ("-errors" is descending), and how they change. Without onSort, the table keeps its order itself. */
   filter?: string;
-  sort: string;
+  sort?: string;
   onFilter?: (text: string) => void;
-  onSort: (sort: string) => void;
+  onSort?: (sort: string) => void;
   /** The order where no column is chosen. */
   order?: (a: T, b: T) => number;
   /** Opens a row. */
   href?: (row: T) => string;
+  /** The number of requests that the link of a row selects. */
+  count?: (row: T) => number | undefined;
+  /** Stands below a row, over its whole width. */
+  detail?: (row: T) => ComponentChildren;
   /** The table stands among other things on its page. */
   brief?: boolean;
   /** Draws all rows, however many, as a print needs. */
@@ -74,9 +52,6 @@ const FIRST_ROWS = 36;
 /** Rows drawn above and below the view, so that scrolling shows no gap. */
 const SPARE = 12;
 const VIEW_PAUSE_MS = 100;
-
-/** Exports keep the names of their columns and files, in which a gateway is a node as in the API. */
-export const exportedName = (label: string): string => label.replace(/^(?:Managed g|G)ateway(s?)$/, "Node$1");
 
 /** Splits "-errors" into column and direction. */
 export function parseSort(sort: string): { key: string; down: boolean } {
@@ -99,14 +74,16 @@ export function arrange<T>(p: Pick<TableProps<T>, "rows" | "columns" | "fields" 
   const { fields } = p;
   const terms = fields ? parseFilter(p.filter ?? "", p.fieldNames ?? []) : [];
   const kept = fields && terms.length > 0 ? p.rows.filter((r) => matches(terms, fields(r))) : [...p.rows];
-  const { key, down } = parseSort(p.sort);
+  const { key, down } = parseSort(p.sort ?? "");
   const column = p.columns.find((c) => c.key === key);
-  if (column) return kept.sort((a, b) => compare(column.sort(a), column.sort(b), down));
+  if (column) return kept.sort((a, b) => compare(orderOf(column, a), orderOf(column, b), down));
   return p.order ? kept.sort(p.order) : kept;
 }
 
 export function Table<T>(p: TableProps<T>) {
-  const rows = useMemo(() => arrange(p), [p.rows, p.columns, p.filter, p.sort]);
+  const [ownSort, setOwnSort] = useState("");
+  const { sort = ownSort, onSort = setOwnSort } = p;
+  const rows = useMemo(() => arrange({ ...p, sort }), [p.rows, p.columns, p.filter, sort]);
   const many = !p.whole && rows.length > (p.brief ? MANY_BRIEF : MANY);
   const view = useRef<HTMLDivElement>(null);
   const [row, setRow] = useState(ROW);
@@ -128,14 +105,8 @@ export function Table<T>(p: TableProps<T>) {
   }, [shown.map(p.id).join()]);
   const above = many ? Math.min(range.from, rows.length) * row : 0;
   const below = many ? Math.max(0, rows.length - range.to) * row : 0;
-  const sorted = parseSort(p.sort);
-  // Only the rows in view are on the page, so all are drawn once more beside it.
-  const save = (): void => {
-    const [table, columns] = [document.createElement("table"), p.columns.filter((c) => c.label !== "").map((c) => ({ ...c, hidden: false }))];
-    render(<tbody><tr>{columns.map((c) => <th key={c.key}>{exportedName(c.label)}{c.unit && ` (${c.unit})`}</th>)}</tr>{rows.map((r) => <Row key={p.id(r)} row={r} p={{ ...p, columns }} />)}</tbody>, table);
-    saveCSV(exportedName(p.caption), table);
-    render(null, table);
-  };
+  const sorted = parseSort(sort);
+  const save = (): void => saveCSV(exportedName(p.caption), exportOf(p.columns, rows));
 
   return (
     <div class={p.brief ? "tablebox brief" : "tablebox"}>
@@ -150,10 +121,10 @@ export function Table<T>(p: TableProps<T>) {
                 if (c.label === "") return <th key={c.key} scope="col" class={classes(c)}><span class="sr">{c.title ?? "Actions"}</span></th>;
                 const on = c.key === sorted.key;
                 // Numbers are asked for largest first, words from A.
-                const next = on ? (sorted.down === !!c.num ? (c.num ? c.key : `-${c.key}`) : "") : c.num ? `-${c.key}` : c.key;
+                const next = on ? (sorted.down === !!c.figure ? (c.figure ? c.key : `-${c.key}`) : "") : c.figure ? `-${c.key}` : c.key;
                 return (
                   <th key={c.key} scope="col" class={classes(c)} aria-sort={on ? (sorted.down ? "descending" : "ascending") : undefined} title={c.title}>
-                    <button type="button" onClick={() => p.onSort(next)}>
+                    <button type="button" onClick={() => onSort(next)}>
                       {c.label}
                       <span class="arrow" aria-hidden="true">{on ? (sorted.down ? "▾" : "▴") : ""}</span>
                     </button>
@@ -165,29 +136,17 @@ export function Table<T>(p: TableProps<T>) {
           <tbody>
             {above > 0 && <Spacer height={above} columns={p.columns.length} />}
             {shown.map((row) => (
-              <Row key={p.id(row)} row={row} p={p} />
+              <Fragment key={p.id(row)}>
+                <Row row={row} p={p} />
+                {p.detail?.(row) && <tr class="detail"><td colSpan={p.columns.length} class="wrap">{p.detail(row)}</td></tr>}
+              </Fragment>
             ))}
             {below > 0 && <Spacer height={below} columns={p.columns.length} />}
           </tbody>
         </table>
       </div>
       {rows.length === 0 && <p class="none">{p.rows.length === 0 ? p.empty : "No row matches the filter."}</p>}
-      {rows.length > 0 && <Export name={p.caption} save={save} />}
-    </div>
-  );
-}
-
-function Export({ name, save }: { name: string; save: () => void }) {
-  return <button type="button" class="export" onClick={save} data-testid="export">Export CSV<span class="sr"> of {name}</span></button>;
-}
-
-/** The frame of a table that is written out by hand. */
-export function PlainTable({ name, children }: { name: string; children: ComponentChildren }) {
-  const box = useRef<HTMLDivElement>(null);
-  return (
-    <div class="tablebox">
-      <div class="scroll" ref={box}>{children}</div>
-      <Export name={name} save={() => saveCSV(name, box.current?.querySelector("table") as HTMLTableElement)} />
+      {rows.length > 0 && <button type="button" class="export" onClick={save} data-testid="export">Export CSV<span class="sr"> of {p.caption}</span></button>}
     </div>
   );
 }
@@ -206,7 +165,7 @@ export function FilterBox(p: { what: string; hint: string | undefined; filter: s
 }
 
 function classes<T>(c: Column<T>): string {
-  return [c.num ? "num" : "", c.wrap ? "wrap" : "", c.minor ? "minor" : "", c.least ? "least" : "", c.screenOnly ? "screen-only" : ""].filter(Boolean).join(" ");
+  return [c.figure ? "num" : "", c.wrap ? "wrap" : "", c.minor ? "minor" : "", c.least ? "least" : "", c.screenOnly ? "screen-only" : ""].filter(Boolean).join(" ");
 }
 
 function Row<T>({ row, p }: { row: T; p: TableProps<T> }) {
@@ -215,10 +174,10 @@ function Row<T>({ row, p }: { row: T; p: TableProps<T> }) {
     <tr data-testid={p.testid(row)} class={href ? "opens" : undefined} onClick={href ? openRow : undefined}>
       {p.columns.map((c, i) => {
         if (c.hidden) return null;
-        const raw = c.raw?.(row);
-        const cell = i === 0 && href ? <a href={href}>{c.cell(row)}</a> : c.cell(row);
+        const { content, value } = cellOf(c, row);
+        const cell = i === 0 && href ? <a href={href} data-count={p.count?.(row)}>{content}</a> : content;
         return (
-          <td key={c.key} class={classes(c)} data-col={c.key} data-label={c.label} data-value={raw ?? undefined}>
+          <td key={c.key} class={classes(c)} data-col={c.key} data-label={c.label} data-value={value ?? undefined}>
             {i === 0 && !c.wrap ? <span class="name">{cell}</span> : cell}
           </td>
         );

@@ -3,13 +3,14 @@
 import type { ComponentChildren } from "preact";
 import { mayReadRequests } from "../access";
 import type { LastMinute } from "../api";
-import { asDuration, change, clock, exact, rate, ratio, seconds } from "../format";
-import { isRange, quantile } from "../latency";
-import { type Answer, countsCalls, withResults } from "../question";
-import { lengthOf, requestsHref, windowLabel } from "../routes";
+import { COUNT, figure, type Figure, latencyOf, quantile, RATE, write } from "../figure";
+import { asDuration, clock, exact, rate, ratio } from "../format";
+import { requestsHref } from "../links";
+import { type Answer, compared, countsCalls, withResults } from "../question";
+import { windowLabel } from "../routes";
 import type { Search } from "../search";
 import { type Store, useStore } from "../store";
-import { type Counts, countsOf, type Kind, lagsBehind, rangeOf, reasonsWith, shareOf, type Step } from "../traffic";
+import { countOf, type Counts, countsOf, type Kind, lagsBehind, reasonsWith, shareOf, type Step } from "../traffic";
 
 interface TilesProps {
   store: Store;
@@ -26,10 +27,7 @@ interface Tile {
   id: string;
   name: ComponentChildren;
   /** The figure of a range. */
-  value: (c: Counts) => number | undefined;
-  /** Writes that figure, and its change. */
-  text: (c: Counts) => string;
-  change: string;
+  of: (c: Counts) => Figure;
   detail: string;
   /** Writes the last minute. */
   now: (c: Counts, minute: LastMinute) => string;
@@ -54,9 +52,18 @@ export function Tiles(props: TilesProps) {
   return (
     <dl class={lastMinute ? "tiles with-minute" : "tiles"}>
       {tiles.map((tile) => {
-        const marks = { "data-testid": `tile-${tile.id}`, "data-value": tile.value(total) };
-        const link = isLinked && Boolean(tile.value(total)) && (
-          <a href={requestsHref({ ...filters, ...tile.search }, range)} data-testid={`requests-${tile.id}`}>
+        const shown = tile.of(total);
+        const marks = {
+          "data-testid": `tile-${tile.id}`,
+          "data-value": shown.value,
+          "data-selected": tile.id === "requests" ? shown.value : undefined,
+        };
+        const link = isLinked && Boolean(shown.value) && (
+          <a
+            href={requestsHref({ ...filters, ...tile.search }, range)}
+            data-testid={`requests-${tile.id}`}
+            data-count={shown.unit === COUNT ? shown.value : undefined}
+          >
             {tile.link}
           </a>
         );
@@ -73,7 +80,7 @@ export function Tiles(props: TilesProps) {
                 </dd>
                 <dd class="aside range" title={tile.detail}>
                   <span>
-                    {rangeName}: {isBehind ? "counting…" : <span {...marks}>{tile.text(total)}</span>}
+                    {rangeName}: {isBehind ? "counting…" : <span {...marks}>{write(shown)}</span>}
                     {!isBehind && tile.brief}
                   </span>{" "}
                   {link}
@@ -82,12 +89,8 @@ export function Tiles(props: TilesProps) {
             ) : (
               <>
                 <dd>
-                  <strong {...marks}>{tile.text(total)}</strong>{" "}
-                  {before && tile.change && (
-                    <span class="delta" title={`before: ${tile.text(before)}`}>
-                      {tile.change}
-                    </span>
-                  )}
+                  <strong {...marks}>{write(shown)}</strong>{" "}
+                  {before && <Change {...compared(answer, shown, tile.of(before))} />}
                 </dd>
                 <dd class="aside" title={tile.detail}>
                   {tile.detail}
@@ -102,38 +105,38 @@ export function Tiles(props: TilesProps) {
   );
 }
 
-const count = (n: number | null | undefined): string => exact(n ?? 0);
+function Change({ before, change }: { before: Figure; change: Figure }) {
+  if (before.value === undefined) return null;
+  return (
+    <span class="delta" data-testid="before">
+      was {write(before)}
+      {change.value !== undefined && `, ${write(change)}`}
+    </span>
+  );
+}
 
 /** A step that is longer than this is not "now". */
 const LONGEST_NOW = 60;
 
-function requestsTile({ answer, total, last, before }: TilesProps): Tile {
+function requestsTile({ answer, total, last }: TilesProps): Tile {
   const isNow = last && last.to - last.from <= LONGEST_NOW;
   const detail = isNow
     ? `${rate(last.requests / (last.to - last.from))} now`
-    : `${rate(total.requests / lengthOf(rangeOf(answer.course)))} over the whole range`;
+    : `${write(figure(RATE, answer.course.total?.requests_per_second ?? 0, total.certainty))} on average`;
   return {
     id: "requests",
     name: countsCalls(answer.question) ? "Calls" : "Requests",
-    value: (c) => c.requests,
-    text: (c) => count(c.requests),
-    change: before ? change(total.requests, before.requests, count) : "",
+    of: (c) => countOf(c),
     detail,
     // A part of a minute gives no rate.
-    now: (c, minute) => (minute.partial ? count(c.requests) : rate(minute.traffic.requests_per_second)),
+    now: (c, minute) => (minute.partial ? exact(c.requests) : rate(minute.traffic.requests_per_second)),
     brief: "",
     search: {},
     link: "List requests",
   };
 }
 
-function unservedTile(
-  { answer, total, before }: TilesProps,
-  id: Kind,
-  results: Kind[],
-  name: string,
-  link: string,
-): Tile {
+function unservedTile({ answer, total }: TilesProps, id: Kind, results: Kind[], name: string, link: string): Tile {
   const sum = (c: Counts): number => results.reduce((n, result) => n + c[result], 0);
   const share = (c: Counts): string => ratio(shareOf({ ...c, [id]: sum(c) }, id));
   const [top, ...others] = reasonsWith(answer.course.total?.reasons ?? [], results);
@@ -147,9 +150,7 @@ function unservedTile(
         {name}
       </>
     ),
-    value: sum,
-    text: (c) => count(sum(c)),
-    change: before ? change(sum(total), sum(before), count) : "",
+    of: (c) => countOf(c, ...results),
     detail: hasAny ? `${share(total)} · ${top?.text}${more}` : "none",
     now: share,
     brief: hasAny ? ` (${share(total)})` : "",
@@ -158,19 +159,15 @@ function unservedTile(
   };
 }
 
-function latencyTile({ total, before }: TilesProps): Tile {
+function latencyTile({ total }: TilesProps): Tile {
   const { latency } = total;
-  const isComparable = before && !isRange(latency, "p95") && !isRange(before.latency, "p95");
   const slowerFrom = latency?.p95_range?.min ?? latency?.p95_range?.max ?? latency?.p95 ?? 0;
-  const text = (c: Counts): string => quantile(c.latency, "p95");
   return {
     id: "p95",
     name: "Latency, p95",
-    value: (c) => c.latency?.p95,
-    text,
-    change: isComparable ? change(latency?.p95, before.latency?.p95, seconds) : "",
+    of: (c) => latencyOf(c.latency, "p95"),
     detail: `p50 ${quantile(latency, "p50")} · p99\u00a0${quantile(latency, "p99")}`,
-    now: text,
+    now: (c) => quantile(c.latency, "p95"),
     brief: "",
     search: { min: asDuration(slowerFrom) },
     link: "List slower",

@@ -3,8 +3,9 @@
 import { mayReadConsumers, mayReadRequests } from "../access";
 import type { Incident } from "../api";
 import { parseTime } from "../format";
-import { groupValue } from "../members";
-import { fixed, MIN_ZOOM, parseRoute, requestsHref } from "../routes";
+import { requestsHref } from "../links";
+import { scopeOfGroups } from "../members";
+import { fixed, MIN_ZOOM, parseRoute } from "../routes";
 import { searchOf } from "../search";
 import { managerNow, type Store, useStore } from "../store";
 
@@ -23,10 +24,7 @@ export function useUserHrefs(store: Store, i: Incident): string[] {
   // An incident of an older version has only the search for its examples.
   const links = i.user_links ?? (i.examples ? [i.examples] : []);
   return links.map((link) =>
-    requestsHref(
-      { ...searchOf(parseRoute(link).query), group: i.groups?.map(groupValue) ?? [], show: "callers" },
-      range,
-    ),
+    requestsHref({ ...searchOf(parseRoute(link).query), ...scopeOfGroups(i.groups), show: "callers" }, range),
   );
 }
 

@@ -1,10 +1,11 @@
 // Who did what: the audit log, newest first, and whether it is as it was written.
 
-import { useState } from "preact/hooks";
 import type { AuditRecord, AuditVerdict } from "../api";
 import { Pending } from "../components/act";
+import type { Column } from "../components/column";
 import { Time } from "../components/marks";
-import { type Column, Table } from "../components/table";
+import { Table } from "../components/table";
+import { figure, NUMBER } from "../figure";
 import { exact, parseTime } from "../format";
 import { navigate } from "../navigate";
 import { auditPath, auditVerdictPath } from "../resources";
@@ -17,14 +18,13 @@ export function AuditPage({ store }: { store: Store }) {
   const got = useData(store, auditPath);
   const verdict = useData(store, auditVerdictPath);
   const query = useStore(store, (s) => s.route.query);
-  const [sort, setSort] = useState("");
   const now = managerNow(store.state, Date.now());
   const columns: Column<AuditRecord>[] = [
     { key: "time", label: "Time", sort: (r) => parseTime(r.time), cell: (r) => <Time at={parseTime(r.time)} now={now} exact /> },
     { key: "who", label: "Who", sort: (r) => r.actor, cell: (r) => <span title={[r.role && `role ${r.role}`, r.token && `token ${r.token}`, r.session && `session ${r.session}`].filter(Boolean).join(", ")}>{r.actor}</span> },
     { key: "what", label: "Action", sort: (r) => r.action, cell: (r) => <code>{r.action}</code> },
     { key: "about", label: "Target", sort: (r) => r.target, cell: (r) => r.target ?? "" },
-    { key: "status", label: "Result", num: true, sort: (r) => r.status, cell: (r) => <span class={r.status >= 400 || r.reason ? "tone-warn" : undefined}>{r.status}</span> },
+    { key: "status", label: "Result", figure: (r) => figure(NUMBER, r.status), dress: (text, r) => <span class={r.status >= 400 || r.reason ? "tone-warn" : undefined}>{text}</span> },
     { key: "from", label: "From", minor: true, sort: (r) => r.from, cell: (r) => r.from ?? "" },
     ...(got.body?.items?.some((r) => r.manager) ? [{ key: "manager", label: "Manager", minor: true, sort: (r: AuditRecord) => r.manager, cell: (r: AuditRecord) => r.manager ?? "" }] : []),
     { key: "change", label: "Change", sort: () => undefined, cell: (r) => <Change of={r} /> },
@@ -39,7 +39,7 @@ export function AuditPage({ store }: { store: Store }) {
       {verdict.body?.other_logs && <p class="note">This list does not include the records of {verdict.body.other_logs}. Read them on that manager's page.</p>}
       <Pending what="The audit log" state={got.state} problem={got.problem} has={got.body !== undefined}>
         <Table
-          caption="Audit log" columns={columns} rows={got.body?.items ?? []} id={(r) => r.hash} testid={(r) => `audit-row-${r.seq}`} sort={sort} onSort={setSort}
+          caption="Audit log" columns={columns} rows={got.body?.items ?? []} id={(r) => r.hash} testid={(r) => `audit-row-${r.seq}`}
           fields={(r) => ({ who: r.actor, what: r.action, about: r.target ?? "", from: r.from ?? "", status: String(r.status) })} fieldNames={FIELDS} hint="who:ci status:403"
           filter={query.get("q") ?? ""} onFilter={(q) => navigate(store, withKey(query, "q", q), true)} empty="No changes or denied requests have been recorded."
         />

@@ -1,18 +1,23 @@
 // The busiest and the most rejected clients. Each links to its requests.
 
-import { useState } from "preact/hooks";
 import type { ClientCount, ClientRanking } from "../api";
 import { Pending } from "../components/act";
+import type { Column } from "../components/column";
 import { Unreachable } from "../components/logs";
 import { Time } from "../components/marks";
-import { type Column, Table } from "../components/table";
-import { exact, parseTime, plural, ratio } from "../format";
+import { Table } from "../components/table";
+import { COUNT, figure, range, SHARE } from "../figure";
+import { parseTime, plural } from "../format";
+import { requestsHref } from "../links";
 import { clientsPath, tracedClientsPath } from "../resources";
-import { nodeHref, requestsHref } from "../routes";
-import type { Search } from "../search";
+import { nodeHref, type Window } from "../routes";
+import type { Scope } from "../search";
 import { managerNow, type Store, useData, useNodeNames, useStore } from "../store";
 import { NamePicker, useScope } from "../components/names";
 import { Callers } from "../components/callers";
+
+/** Clients are counted for so long. */
+const COUNTED: Window = { kind: "live", seconds: 300 };
 
 export function ClientsPage({ store }: { store: Store }) {
   const node = useStore(store, (s) => s.route.query.get("node") ?? "");
@@ -32,7 +37,7 @@ export function ClientsPage({ store }: { store: Store }) {
         <Unreachable managers={got.body?.unreachable} />
       </section>
       <Pending what="The clients" state={got.state} problem={got.problem} has={got.body !== undefined}>
-        {traced && <Callers store={store} path={traced} hrefOf={(caller) => requestsHref({ ...scope, ...caller, since: "5m" })} />}
+        {traced && <Callers store={store} path={traced} hrefOf={(caller) => requestsHref({ ...scope, ...caller }, COUNTED)} />}
         {got.body && !traced && (
           <div class="halves">
             <Ranking name="Busiest" ranking={got.body.busiest} search={{ ...scope, node }} />
@@ -47,22 +52,18 @@ export function ClientsPage({ store }: { store: Store }) {
 /** The row of a key leads to the requests of one address that used it. */
 const nameOfClient = (c: ClientCount): string => (c.key ? `key ${c.key}` : c.address);
 
-function Ranking({ name, ranking, search }: { name: string; ranking: ClientRanking; search: Search }) {
-  const [sort, setSort] = useState("");
+function Ranking({ name, ranking, search }: { name: string; ranking: ClientRanking; search: Scope }) {
   const columns: Column<ClientCount>[] = [
     { key: "address", label: "Client", sort: nameOfClient, cell: nameOfClient },
-    {
-      key: "count", label: "Requests", title: "an estimate is given as a range", num: true, sort: (c) => c.count, raw: (c) => c.count,
-      cell: (c) => (c.error ? `${exact(c.count)} to ${exact(c.count + c.error)}` : exact(c.count)),
-    },
-    { key: "share", label: "Share", num: true, sort: (c) => c.count, cell: (c) => ratio(c.count / ranking.total) },
+    { key: "count", label: "Requests", title: "an estimate is given as a range", figure: (c) => range(COUNT, c.count, c.count, c.count + (c.error ?? 0)) },
+    { key: "share", label: "Share", figure: (c) => figure(SHARE, c.count / ranking.total, Boolean(c.error) && "at_least") },
   ];
   return (
     <section aria-label={name} data-testid={name}>
       <header class="bar"><h2>{name}</h2><span class="aside">of {plural(ranking.total, "request")}</span></header>
       <Table
         caption={`${name} clients`} columns={columns} rows={ranking.items ?? []} id={nameOfClient} testid={(c) => `client-row-${c.key ?? c.address}`}
-        href={(c) => requestsHref({ ...search, client: c.address, since: "5m" })} sort={sort} onSort={setSort}
+        href={(c) => requestsHref({ ...search, client: c.address }, COUNTED)}
         empty={ranking.total > 0 ? "No single client stands out." : "None."}
       />
       {ranking.max_unlisted > 0 && <p class="aside below">No other client made more than {plural(ranking.max_unlisted, "request")}.</p>}

@@ -5,10 +5,12 @@ import { may } from "../access";
 import { createAPIKey, liftRevocation, revokeAPIKey, revokeJWTs } from "../actions";
 import type { APIKey, Coverage, CreatedAPIKey, CredentialChange, Revocation } from "../api";
 import { Act, Pending, Progress } from "../components/act";
+import type { Column } from "../components/column";
 import { Time } from "../components/marks";
 import { More } from "../components/more";
 import { Secret } from "../components/secret";
-import { type Column, Table } from "../components/table";
+import { Table } from "../components/table";
+import { COUNT, figure } from "../figure";
 import { Input, Select } from "../form/fields";
 import { Form } from "../form/form";
 import { useForm } from "../form/state";
@@ -70,7 +72,6 @@ function Revocations({ store, group }: Props) {
   const value = query.get("value") ?? "";
   const got = useData(store, revocationsPath(group, value));
   const [typed, setTyped] = useState(value);
-  const [sort, setSort] = useState("");
   const now = managerNow(store.state, Date.now());
   const rows = got.body?.items ?? [];
   const nodes = got.body?.coverage.nodes ?? 0;
@@ -78,8 +79,9 @@ function Revocations({ store, group }: Props) {
     { key: "claim", label: "Claim", sort: (r) => r.claim, cell: (r) => r.claim },
     { key: "value", label: "Value", sort: (r) => r.value, cell: (r) => <span class="message" title={r.value}>{r.value}</span> },
     { key: "revoked", label: "Revoked", sort: (r) => parseTime(r.revoked), cell: (r) => <Time at={parseTime(r.revoked)} now={now} /> },
-    { key: "expires", label: "Expires", sort: (r) => parseTime(r.expires), cell: (r) => expiry(r.expires, now) },
-    { key: "nodes", label: "Gateways", num: true, sort: (r) => r.confirmed, cell: (r) => <span class={r.confirmed < nodes ? "tone-warn" : undefined}>{exact(r.confirmed)} of {exact(nodes)}</span> },
+    { key: "expires", label: "Expires", sort: (r) => parseTime(r.expires), raw: (r) => r.expires, cell: (r) => expiry(r.expires, now) },
+    { key: "nodes", label: "Gateways", figure: (r) => figure(COUNT, r.confirmed), dress: (text, r) => <span class={r.confirmed < nodes ? "tone-warn" : undefined}>{text} of {exact(nodes)}</span> },
+    { key: "all", label: "Nodes in all", hidden: true, figure: () => figure(COUNT, nodes) },
     {
       key: "do", label: "", title: "Actions", sort: () => undefined,
       cell: (r) => <Act store={store} action={liftRevocation(group, r.claim, r.value)} label="Lift" title="Lift this revocation?" testid={`lift-${r.value}`} effect={<p>Tokens whose <code>{r.claim}</code> is <code>{r.value}</code> will be accepted again on {plural(nodes, "gateway")}.</p>} />,
@@ -97,7 +99,7 @@ function Revocations({ store, group }: Props) {
         </div>
         <Pending what="The revocations" state={got.state} problem={got.problem} has={got.body !== undefined}>
           {got.body && rows.length > 0 && <Nodes what="The latest revocation is in effect" coverage={got.body.coverage} testid="revocation-coverage" />}
-          <Table caption="Revoked tokens" columns={columns} rows={rows} id={(r) => `${r.claim}\n${r.value}`} testid={(r) => `revocation-row-${r.value}`} sort={sort} onSort={setSort} brief empty={value === "" ? "No token is revoked." : "This value is not revoked."} />
+          <Table caption="Revoked tokens" columns={columns} rows={rows} id={(r) => `${r.claim}\n${r.value}`} testid={(r) => `revocation-row-${r.value}`} brief empty={value === "" ? "No token is revoked." : "This value is not revoked."} />
         </Pending>
         <Progress store={store} of={liftRevocation(group, "", "").key} done={outcome("Lifted")} />
       </section>
@@ -142,7 +144,6 @@ const stateOf = (k: APIKey): string => (k.revoked ? "revoked" : "valid");
 function APIKeys({ store, group }: Props) {
   const query = useStore(store, (s) => s.route.query);
   const got = useData(store, apiKeysPath(group));
-  const [sort, setSort] = useState("");
   const now = managerNow(store.state, Date.now());
   const rows = got.body?.items ?? [];
   const columns: Column<APIKey>[] = [
@@ -151,7 +152,7 @@ function APIKeys({ store, group }: Props) {
     { key: "source", label: "Source", sort: sourceOf, cell: sourceOf },
     { key: "state", label: "State", sort: stateOf, cell: stateOf },
     { key: "since", label: "Since", sort: (k) => parseTime(k.changed), cell: (k) => (k.changed ? <Time at={parseTime(k.changed)} now={now} /> : NONE) },
-    { key: "expires", label: "Expires", sort: (k) => parseTime(k.expires), cell: (k) => (k.revoked ? NONE : expiry(k.expires, now)) },
+    { key: "expires", label: "Expires", sort: (k) => parseTime(k.expires), raw: (k) => (k.revoked ? "" : k.expires), cell: (k) => (k.revoked ? NONE : expiry(k.expires, now)) },
     {
       key: "do", label: "", title: "Actions", sort: () => undefined,
       cell: (k) => !k.revoked && (
@@ -168,7 +169,7 @@ function APIKeys({ store, group }: Props) {
         <Pending what="The API keys" state={got.state} problem={got.problem} has={got.body !== undefined}>
           {got.body && rows.some((k) => k.changed) && <Nodes what="The latest change is in effect" coverage={got.body.coverage} testid="key-coverage" />}
           <Table
-            caption="API keys" columns={columns} rows={rows} id={(k) => `${k.name}\n${k.changed ?? rows.indexOf(k)}`} testid={(k) => `key-row-${k.name}`} sort={sort} onSort={setSort} empty="The group has no API key."
+            caption="API keys" columns={columns} rows={rows} id={(k) => `${k.name}\n${k.changed ?? rows.indexOf(k)}`} testid={(k) => `key-row-${k.name}`} empty="The group has no API key."
             fields={(k) => ({ name: k.name, role: k.roles ?? [], source: sourceOf(k), state: stateOf(k) })} fieldNames={KEY_FIELDS} hint="state:valid"
             filter={query.get("q") ?? ""} onFilter={(q) => navigate(store, withKey(query, "q", q), true)}
           />

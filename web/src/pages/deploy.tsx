@@ -4,11 +4,13 @@ import { mayReadRequests } from "../access";
 import type { Deploy, DeployEndpoint, DeployFinding, DeploySeen, DeployTraffic } from "../api";
 import { Pending } from "../components/act";
 import { useChoices } from "../components/choices";
+import type { Column } from "../components/column";
 import { DeployVerdict } from "../components/deploys";
 import { ExampleRequest } from "../components/examplerequest";
 import { Fact, Facts, Gone } from "../components/facts";
 import { Time } from "../components/marks";
-import { type Column, Table } from "../components/table";
+import { useScope } from "../components/names";
+import { Table } from "../components/table";
 import {
   aroundDeploy,
   changeOf,
@@ -19,10 +21,10 @@ import {
   findingWords,
   judgedWindow,
 } from "../deploys";
-import { between, exact, NONE, parseTime, plural, rate, ratio } from "../format";
-import { groupValue } from "../members";
-import { quantile } from "../latency";
-import { requestsHref, trafficHref } from "../routes";
+import { COUNT, figure, type Figure, latencyOf, RATE, SHARE, unknown } from "../figure";
+import { between, parseTime, plural } from "../format";
+import { requestsHref, SAME_TIME, trafficHref, viewHref } from "../links";
+import { scopeOfGroups } from "../members";
 import { managerNow, type Store, useData, useStore } from "../store";
 
 export function DeployPage({ store, id }: { store: Store; id: string }) {
@@ -48,11 +50,11 @@ function Report({ store, d, now }: Props) {
         <header class="bar">
           <h1 id="title">
             <span class="crumb">
-              <a href="/deploys">Deploys</a> /{" "}
+              <a href={viewHref("deploys", useScope(store), SAME_TIME)}>Deploys</a> /{" "}
             </span>
             <bdi>{d.display_name ?? d.service}</bdi>: <bdi>{changeOf(d)}</bdi>
           </h1>
-          <a href={trafficHref({ group: groupValue(d.group) }, aroundDeploy(d))}>Traffic around it</a>
+          <a href={trafficHref(scopeOfGroups([d.group]), aroundDeploy(d))}>Traffic around it</a>
         </header>
         <p class="cause" data-testid="verdict">
           <DeployVerdict d={d} /> {d.reason}
@@ -125,66 +127,39 @@ interface Side {
   seconds: number;
 }
 
-interface Figure {
-  label: string;
-  value: (s: Side) => number | undefined;
-  text: (value: number, s: Side) => string;
-  /** The count behind a rate or a share. It is shown on hover, and exported. */
-  count?: (t: DeployTraffic) => number;
-}
+const shareOf = (count: number, { requests }: DeployTraffic): Figure =>
+  figure(SHARE, requests > 0 ? Math.min(1, count / requests) : undefined);
 
-const shareOf = (count: number, { requests }: DeployTraffic): number | undefined =>
-  requests > 0 ? Math.min(1, count / requests) : undefined;
-
-/** The times before and after differ in length, so counts could not be compared. */
-const FIGURES: Figure[] = [
-  {
-    label: "Requests",
-    value: (s) => (s.seconds > 0 ? s.traffic.requests / s.seconds : undefined),
-    text: rate,
-    count: (t) => t.requests,
-  },
-  { label: "Failed", value: (s) => shareOf(s.traffic.failed, s.traffic), text: ratio, count: (t) => t.failed },
-  { label: "4xx", value: (s) => shareOf(s.traffic.rejected, s.traffic), text: ratio, count: (t) => t.rejected },
-  { label: "Median", value: (s) => s.traffic.latency?.p50, text: (_, s) => quantile(s.traffic.latency, "p50") },
-  { label: "p95", value: (s) => s.traffic.latency?.p95, text: (_, s) => quantile(s.traffic.latency, "p95") },
+/** The times before and after differ in length, so only an export has the counts. */
+const MEASURES: { label: string; of: (s: Side) => Figure; hidden?: true }[] = [
+  { label: "Requests", of: (s) => (s.seconds > 0 ? figure(RATE, s.traffic.requests / s.seconds) : unknown(RATE)) },
+  { label: "Failed", of: (s) => shareOf(s.traffic.failed, s.traffic) },
+  { label: "4xx", of: (s) => shareOf(s.traffic.rejected, s.traffic) },
+  { label: "Median", of: (s) => latencyOf(s.traffic.latency, "p50") },
+  { label: "p95", of: (s) => latencyOf(s.traffic.latency, "p95") },
+  { label: "Count of requests", of: (s) => figure(COUNT, s.traffic.requests), hidden: true },
+  { label: "Count of failed", of: (s) => figure(COUNT, s.traffic.failed), hidden: true },
+  { label: "Count of 4xx", of: (s) => figure(COUNT, s.traffic.rejected), hidden: true },
 ];
 
 const secondsBetween = (since = "", until = ""): number => (Date.parse(until) - Date.parse(since)) / 1000;
 
-/** A column with one figure before and after. */
-function compared(seen: DeploySeen, { label, value, text, count }: Figure): Column<DeployEndpoint> {
-  const before = (e: DeployEndpoint): Side => ({
-    traffic: e.before,
-    seconds: secondsBetween(seen.before_since, seen.before_until),
-  });
-  const after = (e: DeployEndpoint): Side => ({
-    traffic: e.after,
-    seconds: secondsBetween(seen.after_since, seen.after_until),
-  });
-  const write = (s: Side): string => {
-    const n = value(s);
-    return n === undefined ? NONE : text(n, s);
+function columnsOf(seen: DeploySeen): Column<DeployEndpoint>[] {
+  const seconds = {
+    before: secondsBetween(seen.before_since, seen.before_until),
+    after: secondsBetween(seen.after_since, seen.after_until),
   };
-  const counts = (e: DeployEndpoint) => count && `${exact(count(e.before))} → ${exact(count(e.after))}`;
-  return {
-    key: label,
-    label,
-    num: true,
-    sort: (e) => value(after(e)),
-    raw: counts,
-    cell: (e) => (
-      <span title={count && `Counts: ${counts(e)}`}>
-        <span class="aside">{write(before(e))} →</span> {write(after(e))}
-      </span>
-    ),
-  };
+  const figures = MEASURES.flatMap(({ label, of, hidden = false }) =>
+    (["before", "after"] as const).map((side): Column<DeployEndpoint> => ({
+      key: `${label}-${side}`,
+      label: `${label} ${side}`,
+      hidden,
+      figure: (e) => of({ traffic: e[side], seconds: seconds[side] }),
+      ...(side === "before" && { dress: (text: string) => <span class="aside">{text}</span> }),
+    })),
+  );
+  return [{ key: "endpoint", label: "Endpoint", sort: (e) => e.endpoint, cell: (e) => e.endpoint }, ...figures];
 }
-
-const columnsOf = (seen: DeploySeen): Column<DeployEndpoint>[] => [
-  { key: "endpoint", label: "Endpoint", sort: (e) => e.endpoint, cell: (e) => e.endpoint },
-  ...FIGURES.map((figure) => compared(seen, figure)),
-];
 
 function Endpoints({ store, d, seen, now }: Props & { seen: DeploySeen }) {
   const range = (since?: string, until?: string): string =>
@@ -204,7 +179,7 @@ function Endpoints({ store, d, seen, now }: Props & { seen: DeploySeen }) {
         rows={seen.endpoints ?? []}
         id={(e) => e.endpoint}
         testid={(e) => `endpoint-row-${e.endpoint}`}
-        href={(e) => trafficHref({ group: groupValue(d.group), ...endpointParams(e.endpoint) }, aroundDeploy(d))}
+        href={(e) => trafficHref({ ...scopeOfGroups([d.group]), ...endpointParams(e.endpoint) }, aroundDeploy(d))}
         empty="No endpoint had a request."
       />
       {seen.more_endpoints && (
@@ -230,7 +205,13 @@ function Examples({ store, d, now }: Props) {
         <Pending what="The requests" state={got.state} problem={got.problem} has={got.body !== undefined}>
           <ol class={requests.length > 0 ? "panel part timed" : "panel part"}>
             {requests.map((r) => (
-              <ExampleRequest key={r.time + r.span_id} r={r} now={now} />
+              <ExampleRequest
+                key={r.time + r.span_id}
+                r={r}
+                scope={scopeOfGroups([d.group])}
+                time={judgedWindow(d)}
+                now={now}
+              />
             ))}
             {requests.length === 0 && (
               <li class="aside">None is stored. The gateways sent no trace of one, or it has expired.</li>

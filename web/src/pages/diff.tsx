@@ -4,10 +4,12 @@
 import { useMemo, useState } from "preact/hooks";
 import type { Diff, EndpointDiff, FieldDiff } from "../api";
 import { Pending } from "../components/act";
+import type { Column } from "../components/column";
 import { Impacts } from "../components/impacts";
-import { FEW, FilterBox, PlainTable } from "../components/table";
+import { FEW, FilterBox, Table } from "../components/table";
+import { COUNT, figure, RATE, SHARE } from "../figure";
 import { matches, parseFilter } from "../filter";
-import { exact, NONE, plural, rate, ratio } from "../format";
+import { exact, plural } from "../format";
 import { hunks, layOut, pairLines } from "../linediff";
 import { maskKeys } from "../maskkeys";
 import { navigate } from "../navigate";
@@ -79,13 +81,10 @@ export function Structure({ d }: { d: Diff }) {
       {endpoints.length === 0 && service.length === 0 && !d.lines && <p class="none">No endpoints or settings differ.</p>}
       {endpoints.length > FEW && <FilterBox what="endpoints that differ" hint="/orders change:removed" filter={filter} onFilter={setFilter} kept={kept.length} all={endpoints.length} />}
       {shown.length > 0 && (
-        <PlainTable name="Changed endpoints">
-          <table class="rows difftable">
-            <caption class="sr">Endpoints that differ</caption>
-            <thead><tr><th scope="col">Endpoint</th><th scope="col">Change</th><th scope="col" class="num">Requests, 24 h</th><th scope="col" class="num">Mean</th><th scope="col" class="num" title="Counted by status: all responses from 500 on">Errors</th></tr></thead>
-            <tbody>{shown.map((e) => <EndpointRow key={e.endpoint} e={e} />)}</tbody>
-          </table>
-        </PlainTable>
+        <Table
+          caption="Changed endpoints" columns={COLUMNS} rows={shown} whole id={(e) => e.endpoint} testid={(e) => `diff-row-${e.endpoint}`} empty=""
+          detail={(e) => e.change === "changed" && e.fields?.length ? <Fields fields={e.fields} /> : undefined}
+        />
       )}
       {shown.length < kept.length && <p class="aside">Not shown: {plural(kept.length - shown.length, "endpoint")} with the least traffic. The filter finds them, and <code>binnacle config diff</code> lists all.</p>}
       {service.length > 0 && (
@@ -98,25 +97,20 @@ export function Structure({ d }: { d: Diff }) {
   );
 }
 
-function EndpointRow({ e }: { e: EndpointDiff }) {
-  const lost = losesTraffic(e);
-  // What is new has had no traffic yet.
-  const traffic = e.change === "added" && e.traffic?.requests === 0 ? null : e.traffic;
-  return (
-    <>
-      <tr class={`change-${e.change}`}>
-        <td><code><span aria-hidden="true">{SIGNS[e.change] ?? "~"} </span>{e.endpoint}</code></td>
-        <td data-label="Change"><span class={lost ? "tone-bad" : undefined}>{e.change}{e.fields?.length ? `, ${plural(e.fields.length, "value")}` : ""}</span></td>
-        <td class="num" data-label="Requests, 24 h">{traffic ? <span class={lost ? "tone-bad" : undefined}>{exact(traffic.requests)}</span> : NONE}</td>
-        <td class="num" data-label="Mean">{traffic ? rate(traffic.requests_per_second) : NONE}</td>
-        <td class="num" data-label="Errors">{traffic ? ratio(traffic.error_ratio) : NONE}</td>
-      </tr>
-      {(e.fields?.length ?? 0) > 0 && e.change === "changed" && (
-        <tr class="detail"><td colSpan={5} class="wrap"><Fields fields={e.fields ?? []} /></td></tr>
-      )}
-    </>
-  );
-}
+/** What is new has had no traffic yet. */
+const trafficOf = (e: EndpointDiff) => (e.change === "added" && e.traffic?.requests === 0 ? null : e.traffic);
+const markLoss = (text: string, e: EndpointDiff) => <span class={losesTraffic(e) ? "tone-bad" : undefined}>{text}</span>;
+
+const COLUMNS: Column<EndpointDiff>[] = [
+  {
+    key: "endpoint", label: "Endpoint", wrap: true, sort: (e) => e.endpoint, raw: (e) => e.endpoint,
+    cell: (e) => <code class={`change-${e.change}`}><span aria-hidden="true">{SIGNS[e.change] ?? "~"} </span>{e.endpoint}</code>,
+  },
+  { key: "what", label: "Change", sort: (e) => e.change, cell: (e) => markLoss(e.change + (e.fields?.length ? `, ${plural(e.fields.length, "value")}` : ""), e) },
+  { key: "requests", label: "Requests, 24 h", figure: (e) => figure(COUNT, trafficOf(e)?.requests), dress: markLoss },
+  { key: "rate", label: "Mean", figure: (e) => figure(RATE, trafficOf(e)?.requests_per_second) },
+  { key: "errors", label: "Errors", title: "Counted by status: all responses from 500 on", figure: (e) => figure(SHARE, trafficOf(e)?.error_ratio) },
+];
 
 function Fields({ fields }: { fields: readonly FieldDiff[] }) {
   return (

@@ -5,6 +5,7 @@ import { may } from "../access";
 import { restartGroup, rollBack, startRollout } from "../actions";
 import type { Diff, Node, Revision, Rollout } from "../api";
 import { Act, Pending, Progress } from "../components/act";
+import type { Column } from "../components/column";
 import { Course, useAnswer } from "../components/course";
 import { Fact, Facts, Gone } from "../components/facts";
 import { Impacts } from "../components/impacts";
@@ -16,12 +17,13 @@ import { RollbackEffects } from "../components/rollbackeffects";
 import { type Previewing, RolloutPreview } from "../components/rolloutpreview";
 import { draftOfStep, StepFields, stepOf } from "../components/rolloutsteps";
 import { RolloutMark, RolloutProgress } from "../components/steps";
-import { type Column, Table } from "../components/table";
+import { Table } from "../components/table";
 import { WindowPicker } from "../components/window";
+import { BYTES, COUNT, figure } from "../figure";
 import { Input, Radios } from "../form/fields";
 import { Form } from "../form/form";
 import { useForm } from "../form/state";
-import { bytes, exact, NONE, parseTime, plural, rate } from "../format";
+import { exact, NONE, parseTime, plural, rate } from "../format";
 import { navigate } from "../navigate";
 import { groupsPath, loaded, revisionsPath, rolloutsPath, structuralDiffPath } from "../resources";
 import { diffHref, editHref, endpointsHref, groupHref, rolloutHref, uploadHref, withKey } from "../routes";
@@ -121,18 +123,17 @@ export function GroupPage({ store, id }: { store: Store; id: string }) {
 function RevisionTable({ store, group, revisions, desired, current, nodes }: { store: Store; group: string; revisions: readonly Revision[]; desired: number; current: number | undefined; nodes: { revision: number; nodes: Node[] }[] }) {
   const query = useStore(store, (s) => s.route.query);
   const now = managerNow(store.state, Date.now());
-  const [sort, setSort] = useState("");
   const on = (n: number): number => nodes.find((x) => x.revision === n)?.nodes.length ?? 0;
   const columns: Column<Revision>[] = [
-    { key: "number", label: "Revision", sort: (r) => r.number, raw: (r) => r.number, cell: (r) => <>{r.number}{r.number === current && current !== desired && <span class="tag" title="the next edit is based on it">current</span>}</> },
+    { key: "number", label: "Revision", sort: (r) => r.number, raw: (r) => String(r.number), cell: (r) => <>{r.number}{r.number === current && current !== desired && <span class="tag" title="the next edit is based on it">current</span>}</> },
     { key: "message", label: "Message", sort: (r) => r.message, cell: (r) => <span class="message" title={r.message}>{r.message || NONE}</span> },
     ...(revisions.some((r) => r.commit) ? [{ key: "commit", label: "Commit", sort: (r: Revision) => r.commit, cell: (r: Revision) => (r.commit ? <Commit revision={r} /> : NONE) }] : []),
-    { key: "nodes", label: "Gateways", title: "gateways that confirmed it", num: true, sort: (r) => on(r.number), cell: (r) => (on(r.number) === 0 ? NONE : exact(on(r.number))) },
+    { key: "nodes", label: "Gateways", title: "gateways that confirmed it", figure: (r) => figure(COUNT, on(r.number)) },
     { key: "author", label: "By", sort: (r) => r.author, cell: (r) => r.author || NONE },
     { key: "created", label: "Created", sort: (r) => parseTime(r.created), cell: (r) => <Time at={parseTime(r.created)} now={now} /> },
-    { key: "bytes", label: "Size", num: true, minor: true, sort: (r) => r.bytes, cell: (r) => bytes(r.bytes) },
+    { key: "bytes", label: "Size", minor: true, figure: (r) => figure(BYTES, r.bytes) },
     { key: "sha256", label: "SHA-256", minor: true, least: true, sort: (r) => r.sha256, cell: (r) => <code title={r.sha256}>{r.sha256.slice(0, 12)}</code> },
-    { key: "warnings", label: "Warnings", minor: true, num: true, sort: (r) => r.warnings?.length ?? 0, cell: (r) => (r.warnings?.length ? <span title={r.warnings.map((w) => w.message).join("\n")}>{exact(r.warnings.length)}</span> : NONE) },
+    { key: "warnings", label: "Warnings", minor: true, figure: (r) => figure(COUNT, r.warnings?.length ?? 0), dress: (text, r) => <span title={r.warnings?.map((w) => w.message).join("\n")}>{text}</span> },
     { key: "standing", label: "State", sort: (r) => r.state, cell: (r) => <RevisionStateMark state={r.state} /> },
     {
       key: "do", label: "", sort: () => undefined,
@@ -146,7 +147,7 @@ function RevisionTable({ store, group, revisions, desired, current, nodes }: { s
     },
   ];
   const newest = [...revisions].sort((a, b) => b.number - a.number);
-  return <Table caption="Revisions" columns={columns} rows={newest} id={(r) => String(r.number)} testid={(r) => `revision-row-${r.number}`} sort={sort} onSort={setSort} brief empty="No revisions have been uploaded yet. The gateways run their own files." />;
+  return <Table caption="Revisions" columns={columns} rows={newest} id={(r) => String(r.number)} testid={(r) => `revision-row-${r.number}`} brief empty="No revisions have been uploaded yet. The gateways run their own files." />;
 }
 
 /** Chooses how a revision is brought to the group, and starts it. */

@@ -3,17 +3,20 @@
 import { useMemo } from "preact/hooks";
 import type { Endpoint } from "../api";
 import { Pending } from "../components/act";
+import type { Column } from "../components/column";
 import { GitNote } from "../components/revision";
-import { type Column, Table } from "../components/table";
-import { NONE, plural, rate, ratio } from "../format";
+import { Table } from "../components/table";
+import { figure, latencyOf, RATE, SHARE } from "../figure";
+import { NONE, plural } from "../format";
+import { trafficHref } from "../links";
+import { scopeOfGroups } from "../members";
 import { navigate } from "../navigate";
 import { endpointsPath, groupsPath, lastMinutePath, revisionsPath, takesForms } from "../resources";
 import { revisionName } from "../rollouts";
-import { editEndpointHref, editHref, groupHref, trafficHref, withKey } from "../routes";
+import { editEndpointHref, editHref, groupHref, withKey } from "../routes";
 import { type Store, useData, useStore } from "../store";
 import { failedShares } from "../traffic";
 import { Shares } from "./shares";
-import { quantile } from "../latency";
 
 const hosts = (e: Endpoint): string[] => [...new Set((e.backends ?? []).flatMap((b) => b.hosts ?? []).map((h) => h.replace(/^https?:\/\//, "")))];
 const nameOf = (e: Endpoint): string => `${e.method} ${e.path}`;
@@ -22,9 +25,9 @@ const cut = (text: string) => <span class="message" title={text}>{text || NONE}<
 const columnsWith = (failed: ReadonlyMap<string, number | null>): Column<Endpoint>[] => [
   { key: "path", label: "Path", sort: (e) => e.path, cell: (e) => e.path },
   { key: "method", label: "Method", sort: (e) => e.method, cell: (e) => e.method },
-  { key: "rate", label: "Requests", num: true, sort: (e) => e.activity?.requests_per_second, raw: (e) => e.activity?.requests_per_second, cell: (e) => rate(e.activity?.requests_per_second) },
-  { key: "ratio", label: "Failed", num: true, sort: (e) => failed.get(nameOf(e)), cell: (e) => ratio(failed.get(nameOf(e))) },
-  { key: "p99", label: "p99", num: true, sort: (e) => e.activity?.latency?.p99, cell: (e) => quantile(e.activity?.latency, "p99") },
+  { key: "rate", label: "Requests", figure: (e) => figure({ ...RATE, name: "" }, e.activity?.requests_per_second) },
+  { key: "ratio", label: "Failed", figure: (e) => figure(SHARE, failed.get(nameOf(e))) },
+  { key: "p99", label: "p99", figure: (e) => latencyOf(e.activity?.latency, "p99") },
   { key: "backends", label: "Backends", sort: (e) => e.backends?.[0]?.hosts?.[0], cell: (e) => cut(hosts(e).join(", ")) },
   { key: "limit", label: "Rate limit", title: "per gateway, unless stated otherwise", sort: (e) => e.rate_limit, cell: (e) => cut(e.rate_limit ?? "") },
   { key: "access", label: "Access", title: "based on the endpoint's authentication settings", sort: (e) => e.access, cell: (e) => cut(e.access) },
@@ -48,7 +51,7 @@ export function GroupEndpointsPage({ store, id }: { store: Store; id: string }) 
         <header class="bar">
           <h1 id="title"><span class="crumb"><a href="/config">Configuration</a> / <a href={groupHref(id)}>{id}</a> / </span>Endpoints</h1>
           {list.body && <span class="aside">{plural(rows.length, "endpoint")} in revision {list.body.revision} · last minute</span>}
-          <a href={trafficHref({ group: id, w: "30d", show: "quiet" })}>Unused in 30 days</a>
+          <a href={trafficHref({ ...scopeOfGroups([id]), show: "quiet" }, { kind: "live", seconds: 30 * 86_400 })}>Unused in 30 days</a>
           {group && (
             <span class="apart">
               {!group.git && list.body && !textOnly && <a class="button button-primary" href={editEndpointHref(id)} data-testid="add-endpoint">Add an endpoint</a>}

@@ -11,13 +11,14 @@ import { BeganWithDeploy, useDeployBehind } from "../components/deploys";
 import { ExampleRequest } from "../components/examplerequest";
 import { Fact, Facts, Gone } from "../components/facts";
 import { IncidentCharts } from "../components/incidentchart";
-import { endingOf, lasted, Phrases, sentenceOf } from "../components/incidents";
+import { endingOf, lasted, Phrases, sentenceOf, timeOf } from "../components/incidents";
 import { Shape, Time } from "../components/marks";
 import { Origins } from "../components/origins";
-import { useMembers } from "../components/names";
+import { useMembers, useScope } from "../components/names";
 import { SilenceButton } from "../components/silencebutton";
+import { objectiveHref, SAME_TIME, trafficHref, viewHref, within } from "../links";
 import { presetsOfIncident } from "../matchers";
-import { groupValue } from "../members";
+import { scopeOfGroups } from "../members";
 import { UserLinks, useUserHrefs } from "../components/userlinks";
 import { Input } from "../form/fields";
 import { Form } from "../form/form";
@@ -27,8 +28,8 @@ import { isSince, lookup } from "../lookup";
 import { mayReturn, TONES } from "../health";
 import { atMomentOf, questionAbout } from "../question";
 import { incidentPath, incidentRolloutPath } from "../resources";
-import { aroundHref, consumerHref, endpointHref, fixed, MIN_ZOOM, objectiveHref, trafficHref } from "../routes";
-import type { Search } from "../search";
+import { fixed, MIN_ZOOM } from "../routes";
+import type { Scope } from "../search";
 import { managerNow, type Store, useData, useNow, useStore } from "../store";
 import { TakeBack, TakeBackProgress } from "./rollout";
 
@@ -48,14 +49,16 @@ function Report({ store, incident, now }: { store: Store; incident: IncidentDeta
   const traffic = useAnswer(store, question);
   const i = atMomentOf(traffic.body, incident);
   const [since = now, until] = [parseTime(i.since), parseTime(i.until)];
-  const then = (href: string): string => aroundHref(href, since / 1000, until && until / 1000, now / 1000);
+  const [scope, time] = [scopeOfGroups(i.groups), timeOf(i, now)];
+  const then = (href: string): string => within(href, scope, time);
+  const listed = useScope(store);
   const listsUsers = useUserHrefs(store, i).length > 0;
   const consumers = mayReadConsumers(store.state.me, i.groups) && consumersHref(incident, question.filters, now);
   const deploy = useDeployBehind(store, i);
   return (
     <>
       <section aria-labelledby="title">
-        <header class="bar"><h1 id="title"><span class="crumb"><a href="/incidents">Incident</a> {i.id} / </span>{i.until && `${endingOf(i)}: `}{i.title}</h1></header>
+        <header class="bar"><h1 id="title"><span class="crumb"><a href={viewHref("incidents", listed, SAME_TIME)}>Incident</a> {i.id} / </span>{i.until && `${endingOf(i)}: `}{i.title}</h1></header>
         {deploy && <BeganWithDeploy d={deploy} />}
         <p class="cause" data-testid="cause"><Phrases phrases={sentenceOf(i)} now={now} link={then} /></p>
         {i.until && i.ending && <p class="note concern" data-testid="ending"><strong>{i.ending}</strong></p>}
@@ -67,7 +70,7 @@ function Report({ store, incident, now }: { store: Store; incident: IncidentDeta
           <Affected i={i} />
           {i.reported_users && <Fact name="Reported users, at least" testid="users">{listsUsers ? <UserLinks store={store} incident={i} label={exact(i.reported_users)} /> : exact(i.reported_users)}</Fact>}
           {i.consumer_count && <Fact name="Consumers">{consumers ? <a href={consumers} data-testid="all-consumers">{exact(i.consumer_count)}</a> : exact(i.consumer_count)}</Fact>}
-          {i.caused_by && <Fact name="Caused by"><a href={then(consumerHref(i.caused_by))}><bdi>{i.caused_by}</bdi></a></Fact>}
+          {i.caused_by && <Fact name="Caused by"><a href={trafficHref({ ...scope, consumer: i.caused_by }, time)}><bdi>{i.caused_by}</bdi></a></Fact>}
           {i.usual_since && <Fact name="Usual since"><Time at={parseTime(i.usual_since)} now={now} exact /></Fact>}
           {i.declared && <Fact name="Declared usual by" testid="declared"><bdi>{i.declared.by}</bdi></Fact>}
           {i.returns && <Fact name="Reopened">{plural(i.returns, "time")}</Fact>}
@@ -76,7 +79,7 @@ function Report({ store, incident, now }: { store: Store; incident: IncidentDeta
       </section>
       <Respond store={store} i={i} now={now} />
       {i.warnings?.map((w) => <p key={w} class="problem">{w}</p>)}
-      {i.origins && <Origins origins={i.origins} followsDeploy={deploy !== undefined && deploy.result !== "pass"} />}
+      {i.origins && <Origins origins={i.origins} scope={scope} time={time} followsDeploy={deploy !== undefined && deploy.result !== "pass"} />}
       {i.episodes && i.episodes.length > 1 && (
         <Part title="Episodes" timed>{i.episodes.map((e) => <Episode key={e.since + e.cause} e={e} now={now} />)}</Part>
       )}
@@ -84,7 +87,7 @@ function Report({ store, incident, now }: { store: Store; incident: IncidentDeta
       <div class="parts">
         {i.consumer_count && (
           <Part title="Consumers hit worst">
-            {i.consumers?.map((c) => <li key={c.name}><a href={then(consumerHref(c.name))}><bdi>{c.name}</bdi></a><span>{c.estimated && "about "}{plural(c.requests, "request")}</span></li>)}
+            {i.consumers?.map((c) => <li key={c.name}><a href={trafficHref({ ...scope, consumer: c.name }, time)}><bdi>{c.name}</bdi></a><span>{c.estimated && "about "}{plural(c.requests, "request")}</span></li>)}
             {i.consumers ? <More count={i.consumer_count - i.consumers.length} /> : (
               <li class="aside">{mayReadConsumers(store.state.me) ? "Their names are not available." : "Their names need the role operator or the right consumers:read."}</li>
             )}
@@ -92,14 +95,14 @@ function Report({ store, incident, now }: { store: Store; incident: IncidentDeta
         )}
         {i.endpoints && (
           <Part title="Endpoints">
-            {i.endpoints.map((e) => <li key={endpointHref(e)}><a href={then(endpointHref({ ...e, group: groupValue(e.group) }))}>{e.method} {e.route}</a><span class="aside">{i.display_names?.[i.groups?.indexOf(e.group) ?? 0]}</span></li>)}
+            {i.endpoints.map((e) => <li key={JSON.stringify(e)}><a href={trafficHref({ ...scopeOfGroups([e.group]), method: e.method, route: e.route }, time)}>{e.method} {e.route}</a><span class="aside">{i.display_names?.[i.groups?.indexOf(e.group) ?? 0]}</span></li>)}
             <More count={(i.endpoint_count ?? 0) - i.endpoints.length} />
           </Part>
         )}
       </div>
       {i.example_requests && (
         <Part title="Example requests" timed more={i.examples && <a href={then(i.examples)}>All affected requests</a>}>
-          {i.example_requests.map((r) => <ExampleRequest key={r.time + r.span_id} r={r} now={now} />)}
+          {i.example_requests.map((r) => <ExampleRequest key={r.time + r.span_id} r={r} scope={scope} time={time} now={now} />)}
         </Part>
       )}
       {i.changes && <Part title="Changes before it" timed><Entries entries={i.changes} now={now} /></Part>}
@@ -140,7 +143,7 @@ function Affected({ i }: { i: Incident }) {
 }
 
 /** The consumers of an incident's endpoints in its time. Unless it was slow, only those are shown who were not always served. */
-function consumersHref(i: Incident, filters: Search, now: number): string {
+function consumersHref(i: Incident, filters: Scope, now: number): string {
   const from = Math.floor(Date.parse(i.since) / 1000);
   const to = Math.max(from + MIN_ZOOM, Math.ceil((parseTime(i.until) ?? now) / 1000));
   const wasSlow = i.kind === "slow" || i.episodes?.some((e) => e.slow > 0);
@@ -212,7 +215,7 @@ function Respond({ store, i, now }: { store: Store; i: Incident; now: number }) 
         {rollout && <TakeBack store={store} r={rollout} />}
         <a class="button button-plain" href={`${incidentPath(id)}/report`} download data-testid="report">Download report</a>
         {i.acknowledged && <span data-testid="acknowledged">Acknowledged by <bdi>{i.acknowledged.by}</bdi>, <Time at={parseTime(i.acknowledged.at)} now={now} /></span>}
-        {i.silenced_by && <a href="/incidents" data-testid="silenced">Silenced</a>}
+        {i.silenced_by && <a href={viewHref("incidents", scopeOfGroups(i.groups), SAME_TIME)} data-testid="silenced">Silenced</a>}
       </div>
       <Progress store={store} of={acknowledge(id).key} done={() => ""} />
       <Progress store={store} of={declareUsual(id).key} done={() => "This level now counts as usual."} />

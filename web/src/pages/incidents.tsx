@@ -1,16 +1,17 @@
 // The incidents, beside the alerts that fire, the silences and the receivers.
 
-import { useState } from "preact/hooks";
 import { may } from "../access";
 import { sendTestAlert } from "../actions";
 import type { Alert, AlertReceiver, AlertReceiverList } from "../api";
 import { Act, Pending, Progress } from "../components/act";
+import type { Column } from "../components/column";
 import { IncidentHistory } from "../components/incidents";
 import { Mark, Time } from "../components/marks";
 import { NamePicker, useScope } from "../components/names";
 import { Silences } from "../components/silences";
-import { type Column, Table } from "../components/table";
+import { Table } from "../components/table";
 import { WindowPicker } from "../components/window";
+import { COUNT, figure } from "../figure";
 import { and, exact, parseTime, plural } from "../format";
 import { isHeld, severityOf, TONES } from "../health";
 import { alertsPath, scoped } from "../resources";
@@ -77,13 +78,12 @@ export function LastDelivery({ receiver: r, now }: { receiver: AlertReceiver; no
 }
 
 function Receivers({ store, receivers, now }: { store: Store; receivers: AlertReceiver[]; now: number }) {
-  const [sort, setSort] = useState("");
   const columns: Column<AlertReceiver>[] = [
     { key: "name", label: "Receiver", sort: (r) => r.name, cell: (r) => r.name },
     { key: "host", label: "Host", sort: (r) => r.host, cell: (r) => r.host },
     { key: "gets", label: "Gets", wrap: true, sort: filtersOf, cell: filtersOf },
-    { key: "waiting", label: "Waiting", num: true, sort: (r) => r.waiting, cell: (r) => exact(r.waiting) },
-    { key: "last", label: "Last delivery", sort: (r) => r.last_delivery, cell: (r) => <LastDelivery receiver={r} now={now} /> },
+    { key: "waiting", label: "Waiting", figure: (r) => figure(COUNT, r.waiting) },
+    { key: "last", label: "Last delivery", sort: (r) => r.last_delivery, raw: (r) => r.last_delivery, cell: (r) => <LastDelivery receiver={r} now={now} /> },
     { key: "error", label: "Problem", wrap: true, sort: (r) => r.error, cell: (r) => <span class="tone-warn">{[r.error, r.hint].filter(Boolean).join(". ")}</span> },
   ];
   return (
@@ -97,7 +97,7 @@ function Receivers({ store, receivers, now }: { store: Store; receivers: AlertRe
       </header>
       <Progress store={store} of={sendTestAlert.key} done={outcome} />
       <Table
-        caption="Alert receivers" columns={columns} rows={receivers} id={(r) => r.name} testid={(r) => `receiver-${r.name}`} sort={sort} onSort={setSort}
+        caption="Alert receivers" columns={columns} rows={receivers} id={(r) => r.name} testid={(r) => `receiver-${r.name}`}
         empty="No receivers are configured. An admin can add one."
       />
     </section>

@@ -6,7 +6,13 @@ import type { Store } from "../store";
 
 type View = ComponentType<{ store: Store; id: string }>;
 
-const LOADERS = {
+export const LOADERS = {
+  AuditPage: async (): Promise<View> => (await import("./audit")).AuditPage,
+  ClientsPage: async (): Promise<View> => (await import("./clients")).ClientsPage,
+  ManagersPage: async (): Promise<View> => (await import("./managers")).ManagersPage,
+  GroupEndpointsPage: async (): Promise<View> => (await import("./groupendpoints")).GroupEndpointsPage,
+  TracePage: async (): Promise<View> => (await import("./trace")).TracePage,
+  DeployPage: async (): Promise<View> => (await import("./deploy")).DeployPage,
   Drafts: async (): Promise<View> => (await import("./drafts")).Drafts,
   CredentialsPage: async (): Promise<View> => (await import("./credentials")).CredentialsPage,
   LicensePage: async (): Promise<View> => (await import("./license")).LicensePage,

@@ -1,18 +1,18 @@
 // The manager group: who leads, how many may fail, and how complete each one is.
 
-import { useState } from "preact/hooks";
 import type { Manager } from "../api";
 import { Pending } from "../components/act";
+import type { Column } from "../components/column";
 import { Shape, Time } from "../components/marks";
-import { type Column, Table } from "../components/table";
-import { buildOf, exact, NONE, parseTime, span } from "../format";
+import { Table } from "../components/table";
+import { COUNT, figure, type Figure, type Unit, unknown } from "../figure";
+import { buildOf, NONE, parseTime, span } from "../format";
 import { managersPath } from "../resources";
 import { managerNow, type Store, useData } from "../store";
 import { EventList } from "./events";
 
 export function ManagersPage({ store }: { store: Store }) {
   const got = useData(store, managersPath);
-  const [sort, setSort] = useState("");
   const group = got.body;
   const now = managerNow(store.state, Date.now());
   return (
@@ -26,7 +26,7 @@ export function ManagersPage({ store }: { store: Store }) {
           {group?.attention.filter((t) => t.severity !== "critical").map((t) => <p key={t.key} class="note">{t.subject} {t.text}.</p>)}
           <Table
             caption="Managers" columns={columns(now)} rows={group?.managers ?? []} id={(m) => m.name} testid={(m) => `manager-row-${m.name}`}
-            sort={sort} onSort={setSort} empty="" brief
+            empty="" brief
           />
         </Pending>
       </section>
@@ -39,14 +39,13 @@ export function ManagersPage({ store }: { store: Store }) {
 }
 
 function columns(now: number): Column<Manager>[] {
-  const ifAnswers = (cell: (m: Manager) => string) => (m: Manager) => (m.silent_since ? NONE : cell(m));
   return [
     { key: "name", label: "Name", sort: (m) => m.name, cell: (m) => <>{m.name}{m.self && <span class="aside"> (this one)</span>}</> },
     { key: "role", label: "Role", title: "A follower votes and can lead. A copy does neither.", sort: (m) => m.role, cell: (m) => <Role of={m} now={now} /> },
-    { key: "nodes", label: "Managed gateways", title: "those that poll this manager", num: true, sort: (m) => m.nodes ?? 0, cell: (m) => exact(m.nodes ?? 0) },
-    { key: "history", label: "History", title: "Other managers serve the telemetry that it is missing", sort: history, cell: ifAnswers(history) },
-    { key: "lag", label: "Lag", title: "How far its telemetry is behind", num: true, sort: (m) => m.history?.lag ?? 0, cell: ifAnswers((m) => seconds(m.history?.lag)) },
-    { key: "clock", label: "Clock", title: "How far its clock is ahead", num: true, sort: (m) => m.clock ?? 0, cell: ifAnswers((m) => seconds(m.clock)) },
+    { key: "nodes", label: "Managed gateways", title: "those that poll this manager", figure: (m) => figure(COUNT, m.nodes ?? 0) },
+    { key: "history", label: "History", title: "Other managers serve the telemetry that it is missing", sort: history, cell: (m) => (m.silent_since ? NONE : history(m)) },
+    { key: "lag", label: "Lag", title: "How far its telemetry is behind", figure: (m) => offsetOf(m, m.history?.lag) },
+    { key: "clock", label: "Clock", title: "How far its clock is ahead", figure: (m) => offsetOf(m, m.clock) },
     { key: "version", label: "Version", minor: true, sort: (m) => m.version, cell: buildOf },
     { key: "address", label: "Address", minor: true, sort: (m) => m.node_address, cell: (m) => <code>{m.node_address}</code> },
   ];
@@ -57,7 +56,8 @@ function Role({ of: m, now }: { of: Manager; now: number }) {
   return <span class="state state-bad"><Shape tone="bad" />unreachable since <Time at={parseTime(m.silent_since)} now={now} /></span>;
 }
 
-const seconds = (n = 0): string => `${n.toFixed(1)} s`;
+const OFFSET: Unit = { name: "seconds", write: (n) => `${n.toFixed(1)} s` };
+const offsetOf = (m: Manager, seconds = 0): Figure => (m.silent_since ? unknown(OFFSET) : figure(OFFSET, seconds));
 
 function history(m: Manager): string {
   if (m.history?.catching_up) return "catching up";

@@ -7,6 +7,7 @@ import type { Event, LedgerEntry, Node } from "../api";
 import { Act, Progress } from "../components/act";
 import { BriefTable } from "../components/breakdown";
 import { Certificates } from "../components/certificates";
+import type { Column } from "../components/column";
 import { Course, useAnswer } from "../components/course";
 import { Fact, Facts, Gone } from "../components/facts";
 import { Concerns } from "../components/incidents";
@@ -15,8 +16,10 @@ import { StateMark, Time } from "../components/marks";
 import { More } from "../components/more";
 import { Ribbon } from "../components/ribbon";
 import { WindowPicker } from "../components/window";
-import { PlainTable } from "../components/table";
+import { Table } from "../components/table";
 import { ago, buildOf, countdown, hoverTime, NONE, parseTime, plural, rate, span } from "../format";
+import { SAME_TIME, viewHref } from "../links";
+import { scopeOfGroups } from "../members";
 import { navigate } from "../navigate";
 import { concerns, leaseEnded } from "../health";
 import { stretches } from "../membership";
@@ -64,7 +67,7 @@ export function NodePage({ store, id }: { store: Store; id: string }) {
       <div class="pairs">{[0, 1].map((table) => got.body && <BriefTable key={table} store={store} answer={got.body} table={table} />)}</div>
       {n.managed && <NodeLog store={store} node={n} />}
       <section aria-labelledby="about-title">
-        <header class="bar"><h2 id="about-title">Details</h2>{mayReadRequests(me) && n.managed && <a href={`/clients?${new URLSearchParams({ node: id })}`}>Top clients</a>}</header>
+        <header class="bar"><h2 id="about-title">Details</h2>{mayReadRequests(me) && n.managed && <a href={viewHref("clients", { ...scopeOfGroups([n.group]), node: id }, SAME_TIME)}>Top clients</a>}</header>
         <Facts>
           <Fact name="Lease" testid="lease"><Lease n={n} now={now} /></Fact>
           <Fact name="Enrolled"><Time at={parseTime(n.enrolled)} now={now} /></Fact>
@@ -185,27 +188,17 @@ function LedgerTable({ n, now }: { n: Node; now: number }) {
   ];
   const settled = all.every(([, e]) => e?.sha256 === n.ledger?.applied?.sha256 && !e?.error);
   const lines = all.filter(([name]) => !settled || name === "applied");
+  const columns: Column<(typeof all)[number]>[] = [
+    { key: "status", label: "Configuration status", sort: (line) => all.indexOf(line), cell: ([name]) => name },
+    { key: "revision", label: "Revision", sort: ([, e]) => e?.number, cell: ([, e]) => (e ? e.number || "own file" : NONE) },
+    { key: "sha256", label: "SHA-256", sort: ([, e]) => e?.sha256, cell: ([, e]) => <code title={e?.sha256}>{e?.sha256.slice(0, 12) || NONE}</code> },
+    { key: "time", label: "Time", sort: ([, e]) => parseTime(e?.time), cell: ([, e]) => <Time at={parseTime(e?.time)} now={now} /> },
+    { key: "error", label: "Error", wrap: true, sort: ([, e]) => e?.error, cell: ([, e]) => (e?.error ? <span class="tone-bad">{e.error}</span> : NONE) },
+  ];
   return (
     <section aria-labelledby="ledger-title">
       <header class="bar"><h2 id="ledger-title">Configuration</h2></header>
-      <PlainTable name="Configuration">
-        <table class="rows">
-          <thead>
-            <tr><th scope="col">Configuration status</th><th scope="col" class="num">Revision</th><th scope="col">SHA-256</th><th scope="col">Time</th><th scope="col">Error</th></tr>
-          </thead>
-          <tbody>
-            {lines.map(([name, e]) => (
-              <tr key={name}>
-                <th scope="row">{name}</th>
-                <td class="num" data-label="Revision">{e ? (e.number === 0 ? "own file" : e.number) : NONE}</td>
-                <td data-label="SHA-256"><code title={e?.sha256}>{e?.sha256 ? e.sha256.slice(0, 12) : NONE}</code></td>
-                <td data-label="Time"><Time at={parseTime(e?.time)} now={now} /></td>
-                <td data-label="Error" class="wrap">{e?.error ? <span class="tone-bad">{e.error}</span> : NONE}</td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      </PlainTable>
+      <Table caption="Configuration" columns={columns} rows={lines} id={([name]) => name} testid={([name]) => `ledger-row-${name}`} empty="" />
     </section>
   );
 }

@@ -8,21 +8,24 @@ import { draftOfObjective, periodPath, rangeOf } from "../availability";
 import { versionOf } from "../client";
 import { Act, Pending, Progress } from "../components/act";
 import { AvailabilitySection } from "../components/availability";
-import { countColumn, Expenses, Notes, percent, rangeColumns, shareColumn, timeColumn } from "../components/budget";
+import { countColumn, Expenses, Notes, PERCENT, percent, SECONDS, shareColumn, timeColumn } from "../components/budget";
 import { Chart } from "../components/charts";
+import { type Column, exportOnly, rangeColumns } from "../components/column";
 import { Fact, Facts, Gone } from "../components/facts";
 import { Shape } from "../components/marks";
 import { NamePicker } from "../components/names";
 import { type Line, Plot } from "../components/plot";
 import { ObjectiveForm } from "../components/objectiveform";
-import { type Column, Table } from "../components/table";
+import { Table } from "../components/table";
 import { NoAccess } from "../components/noaccess";
+import { figure, type Figure, type Unit, write } from "../figure";
 import { exact, NONE, parseTime, plural, seconds, short, sig3, span, when } from "../format";
+import { objectiveHref, SAME_TIME, trafficHref, viewHref } from "../links";
 import { lookup } from "../lookup";
+import { scopeOfGroups } from "../members";
 import { navigate } from "../navigate";
 import { caveatNotes, goodShare, outageText, unreportedTime } from "../report";
 import { allObjectivesPath, budgetPath, objectivesPath } from "../resources";
-import { consumerHref, objectiveHref, withParams } from "../routes";
 import { managerNow, type Store, useData, useStore } from "../store";
 
 type Budget = Omit<ConsumerBudget, "consumer">;
@@ -36,7 +39,8 @@ const bad = (b: { failed: number; slow: number }): number => b.failed + b.slow;
 const nameOf = (o: Judged): string => ({ service: "The service", latency: "The latency" })[o.name] ?? o.name;
 const targetOf = (o: Judged): string => `${o.target} %${o.latency_seconds ? ` within ${seconds(o.latency_seconds)}` : ""}${o.without_planned ? " without planned harm" : ""}`;
 const termsOf = (o: Objective): string => `${targetOf(o)} over ${span(o.window_seconds * 1000)}`;
-const burnOf = (o: Objective | undefined): string => (typeof o?.last_hour.rate === "number" ? `${sig3(o.last_hour.rate)} ×` : NONE);
+const FACTOR: Unit = { name: "", write: (n) => `${sig3(n)} ×` };
+const burnOf = (o: Objective | undefined): Figure => figure(FACTOR, o?.last_hour.rate);
 const rank = (o: Judged): number => Object.keys(STATES).indexOf(o.state);
 const goodOf = (b: Budget): string => goodShare(b.requests, bad(b));
 const ownerOf = (o: Judged): string => o.service ?? o.group;
@@ -51,7 +55,7 @@ function Left({ left }: Pick<Budget, "left">) {
 }
 
 const BUDGET: Column<Budget>[] = [
-  { key: "left", label: "Budget left", num: true, unit: "%", sort: (b) => b.left, raw: (b) => b.left && Math.floor(1e4 * b.left) / 100, cell: (b) => <Left left={b.left} /> },
+  { key: "left", label: "Budget left", figure: (b) => figure(PERCENT, b.left && Math.floor(1e4 * b.left) / 100), dress: (_, b) => <Left left={b.left} /> },
   shareColumn("good", "Good", (b) => [b.requests, bad(b)]),
   countColumn("requests", "Requests", (b) => b.requests),
   countColumn("bad", "Failed or slow", bad),
@@ -78,7 +82,6 @@ function Gaps({ o, now }: { o: Objective; now: number }) {
 
 /** Lists the objectives with their counts in the chosen range. While that lasts, it adds how they stand now. */
 function PeriodSection({ store, now }: { store: Store; now: number }) {
-  const [sort, setSort] = useState("");
   const query = useStore(store, (s) => s.route.query);
   const got = useData(store, periodPath(query, Date.now()));
   const all = useData(store, objectivesPath(query)).body?.items ?? [];
@@ -97,19 +100,19 @@ function PeriodSection({ store, now }: { store: Store; now: number }) {
   };
   const columns: Column<PeriodBudget>[] = [
     { key: "name", label: "Objective", wrap: true, sort: (b) => `${ownerOf(b)} ${b.name}`, cell: titleOf },
-    { key: "terms", label: "Target", wrap: true, unit: "%", sort: (b) => b.target, raw: (b) => b.target, cell: targetOf },
+    { key: "terms", label: "Target", wrap: true, figure: (b) => figure(PERCENT, b.target), dress: (_, b) => targetOf(b) },
     { key: "standing", label: "State", sort: rank, cell: (b) => <State o={b} /> },
-    { ...timeColumn("outage", "Outage", (b) => b.outage?.seconds ?? 0), wrap: true, cell: (b) => outageText(b.outage) },
+    { ...timeColumn("outage", "Outage", (b) => b.outage?.seconds ?? 0), wrap: true, dress: (_: string, b: PeriodBudget) => outageText(b.outage) },
     ...BUDGET,
     { ...timeColumn("planned", "Planned outage", (b) => b.outage?.planned_seconds ?? 0), hidden: true },
-    { ...countColumn("latency", "Latency", (b) => b.latency_seconds ?? 0), unit: "s", raw: (b) => b.latency_seconds ?? "", hidden: true },
+    { key: "latency", label: "Latency", hidden: true, figure: (b) => figure(SECONDS, b.latency_seconds || undefined) },
     ...rangeColumns<PeriodBudget>((b) => b),
+    { ...exportOnly<PeriodBudget>("planned-harm", "Planned harm", (b) => (b.without_planned ? "left out" : "counted")), isFurther: true },
   ];
   if (present.length > 0) {
-    const burnRate = (b: PeriodBudget) => presentOf(b)?.last_hour.rate;
     columns.push(
       { key: "now", label: "Now", title: "in its own window", screenOnly: true, sort: (b) => rank(presentOf(b) ?? b), cell: standing },
-      { key: "burn", label: "Burn rate", title: "in the last hour", screenOnly: true, num: true, sort: burnRate, raw: burnRate, cell: (b) => burnOf(presentOf(b)) },
+      { key: "burn", label: "Burn rate", title: "in the last hour", screenOnly: true, figure: (b) => burnOf(presentOf(b)) },
     );
   }
   const notes = list.flatMap((b) => caveatNotes({ ...b.caveats, data_since: "", utc_days: false }, b.requests, bad(b), now).map((note) => `${titleOf(b)}: ${note}`));
@@ -119,7 +122,7 @@ function PeriodSection({ store, now }: { store: Store; now: number }) {
       <header class="bar"><h2 id="objectives-title">Objectives</h2></header>
       <Pending what="The objectives" state={got.state} problem={got.problem} has={got.body !== undefined}>
         <Table
-          caption="Objectives" columns={columns} rows={list} brief whole sort={sort} onSort={setSort} order={(a, b) => rank(presentOf(a) ?? a) - rank(presentOf(b) ?? b)}
+          caption="Objectives" columns={columns} rows={list} brief whole order={(a, b) => rank(presentOf(a) ?? a) - rank(presentOf(b) ?? b)}
           id={objectiveHref} href={objectiveHref} testid={(b) => `objective-${b.name}`} empty={all.length > 0 ? "No objective has counts of this range." : "No objective is set."}
         />
       </Pending>
@@ -153,7 +156,7 @@ function Changes({ store, o }: { store: Store; o: Objective }) {
   const draft = { ...draftOfObjective(o), version: action.version };
   return !may(me, action.role, "", action.group) ? null : (
     <div class="actions">
-      <a class="button button-plain" href={withParams("/objectives", draft)} data-testid="change-objective">Change</a>{" "}
+      <a class="button button-plain" href={viewHref("objectives", { ...scopeOfGroups([o.group]), ...draft }, SAME_TIME)} data-testid="change-objective">Change</a>{" "}
       <Act
         store={store} action={action} label="Delete" title="Delete the objective?" danger testid="delete-objective"
         effect="Its burns open no more incidents. The counts stay, so it can be set again." after={(d) => d.state === "done" && navigate(store, "/objectives")}
@@ -164,7 +167,6 @@ function Changes({ store, o }: { store: Store; o: Objective }) {
 }
 
 export function ObjectivePage({ store }: { store: Store }) {
-  const [sort, setSort] = useState("");
   const query = useStore(store, (s) => s.route.query);
   const me = useStore(store, (s) => s.me);
   const got = useData(store, budgetPath(query));
@@ -184,7 +186,7 @@ export function ObjectivePage({ store }: { store: Store }) {
           <Fact name="Budget left" testid="budget-left"><Left left={r.left} /></Fact>
           <Fact name="Good">{goodOf(r)}</Fact>
           {r.outage?.seconds ? <Fact name="Outage">{outageText(r.outage)}</Fact> : null}
-          <Fact name="Burn rate, last hour">{burnOf(r)}</Fact>
+          <Fact name="Burn rate, last hour">{write(burnOf(r))}</Fact>
           <Fact name={`Requests since ${when(parseTime(r.since) ?? 0, now)}`}>{exact(r.requests)}</Fact>
           <Fact name="Failed">{exact(r.failed)}</Fact>
           <Fact name="Slow">{exact(r.slow)}</Fact>
@@ -206,8 +208,8 @@ export function ObjectivePage({ store }: { store: Store }) {
           <header class="bar"><h2 id="consumers-title">By consumer</h2><span class="aside">each against the budget of its own requests</span></header>
           {me && !mayReadConsumers(me, r.group) ? <NoAccess to="consumers" me={me} /> : (
             <Table
-              caption="Budgets by consumer" columns={[consumer, ...BUDGET]} rows={r.consumers ?? []} brief sort={sort} onSort={setSort} empty="None of these requests has a consumer."
-              id={(c) => c.consumer} testid={(c) => `budget-of-${c.consumer}`} href={(c) => c.consumer && consumerHref(c.consumer)}
+              caption="Budgets by consumer" columns={[consumer, ...BUDGET]} rows={r.consumers ?? []} brief empty="None of these requests has a consumer."
+              id={(c) => c.consumer} testid={(c) => `budget-of-${c.consumer}`} href={(c) => c.consumer && trafficHref({ ...scopeOfGroups([r.group]), consumer: c.consumer }, { kind: "live", seconds: r.window_seconds })}
             />
           )}
         </section>

@@ -11,10 +11,12 @@ import { IncidentHistory, PastSentence, useIncidents } from "../components/incid
 import { useMedia, WALL } from "../components/media";
 import { SetupList } from "../components/setuplist";
 import { WindowPicker } from "../components/window";
+import { quantile } from "../figure";
 import { plural, rate, ratio } from "../format";
 import { mayReturn } from "../health";
-import { quantile } from "../latency";
+import { SAME_TIME, trafficHref, viewHref } from "../links";
 import { oncePerIncident } from "../recap";
+import { ALL_SERVICES } from "../search";
 import { type Store, useEvents, useManaged, useNow, useStore, useWindow } from "../store";
 import { rangeOf } from "../traffic";
 import { Empty } from "./empty";
@@ -76,7 +78,7 @@ export function OverviewPage({ store }: { store: Store }) {
         <section aria-label="Gateways">
           <header class="bar">
             <h2>Gateways</h2>
-            <a href="/traffic?by=node&chart=requests">Open in Traffic</a>
+            <a href={trafficHref({ ...ALL_SERVICES, by: "node", chart: "requests" }, SAME_TIME)}>Open in Traffic</a>
           </header>
           <NodesTable store={store} whole={false} traffic={got.body?.tables[2]} />
         </section>
@@ -138,7 +140,7 @@ function Latest({ store }: { store: Store }) {
     <section class="latest" aria-labelledby="latest-title">
       <header class="bar">
         <h2 id="latest-title">
-          <a href="/events">Events</a>
+          <a href={viewHref("events", ALL_SERVICES, SAME_TIME)}>Events</a>
         </h2>
       </header>
       <EventList store={store} keep={keep} most={most} />

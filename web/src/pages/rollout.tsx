@@ -1,10 +1,10 @@
 // One rollout: the path of its steps, the verdicts with their evidence, what
 // happens next, and the buttons that steer it.
 
-import { useMemo, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { may } from "../access";
 import { promoteStep, rollBack, startRollout, steerRollout } from "../actions";
-import type { Comparison, ExactTest, History, Rollout, RolloutReport, Saturation, TrafficList, Verdict } from "../api";
+import type { History, Rollout, RolloutReport, TrafficList, Verdict } from "../api";
 import { Act, Pending, Progress } from "../components/act";
 import { axisOf, Chart, Marks, middleOf, useMarks } from "../components/charts";
 import { Fact, Facts, Gone } from "../components/facts";
@@ -13,13 +13,13 @@ import { type Line, Plot } from "../components/plot";
 import { LeftOutDrafts } from "../components/revisionstate";
 import { DraftsAtStake, RollbackEffects } from "../components/rollbackeffects";
 import { isOpen, RolloutMark, StepPath, VerdictMark } from "../components/steps";
-import { PlainTable } from "../components/table";
-import { and, bytes, exact, NONE, parseTime, plural, rate, ratio, seconds, sig3, span } from "../format";
+import { BeforeAndAfter, Comparisons, SaturationTable } from "../components/gatetables";
+import { and, exact, NONE, parseTime, plural, rate, ratio, seconds, span } from "../format";
 import { navigate } from "../navigate";
 import type { Path } from "../need";
 import { evidencePath, groupsPath, loaded, revisionsPath, rolloutPath, shownStep } from "../resources";
 import { diffHref, groupHref, nodeHref, rolloutHref, withKey } from "../routes";
-import { byBadness, evalue, isAverted, nextWords, promoteLabel, question, reach, revisionName, share, stepSize, touched, underWay } from "../rollouts";
+import { isAverted, nextWords, promoteLabel, reach, revisionName, share, stepSize, touched, underWay } from "../rollouts";
 import { managerNow, type Store, useData, useNow, useStore } from "../store";
 import { shareOf, type Step, stepsOf } from "../traffic";
 
@@ -252,74 +252,7 @@ function HistoryLine({ h }: { h: History }) {
   );
 }
 
-/** How often the test at a milestone fails equally good canaries, and finds worse ones. */
-const exactWords = (x: ExactTest): string =>
-  `False alarm rate: ${ratio(x.alpha)} (${ratio(x.ceiling)} in the worst case).${x.power ? ` Chance of detecting a failure rate 2 points above the usual ${ratio(x.usual ?? 0)}: ${ratio(x.power)}.` : ""}`;
-
-/** Comparisons shown at first; failing ones are always. */
-const FIRST = 8;
-
-function Comparisons({ list, at, open }: { list: readonly Comparison[]; at: string; open: boolean }) {
-  const time = Date.parse(at) / 1000;
-  const [all, setAll] = useState(false);
-  const sorted = useMemo(() => byBadness(list), [list]);
-  const shown = all ? sorted : sorted.slice(0, Math.max(FIRST, sorted.filter((c) => c.result === "fail").length));
-  return (
-    <PlainTable name="Comparisons">
-      <table class="rows" data-testid="comparisons">
-        <caption class="sr">Comparisons of canary and control</caption>
-        <thead><tr><th scope="col">Compared</th><th scope="col">Result</th><th scope="col" class="num">Canary</th><th scope="col" class="num">Control</th><th scope="col" class="num" title="Strength of the evidence that the canary is worse (e-value). The comparison fails when it reaches the limit.">Evidence</th><th scope="col" class="num" title="Upper confidence bound on how much worse the canary is, in percentage points">Worse by at most</th><th scope="col">Query</th></tr></thead>
-        <tbody>
-          {shown.map((c) => (
-            <tr key={`${c.what} ${c.endpoint ?? ""}`}>
-              <td class="wrap">{question(c)}<br /><span class="aside">{c.endpoint || "all traffic"}{c.note ? `; ${c.note}` : ""}{c.exact && <><br />{exactWords(c.exact)}</>}</span></td>
-              <td data-label="Result"><VerdictMark result={c.result} open={open} /></td>
-              <td class="num" data-label="Canary">{share(c.canary)}</td>
-              <td class="num" data-label="Control">{share(c.control)}</td>
-              <td class="num" data-label="Evidence">{evalue(c.evidence)} <span class="aside">(limit {evalue(c.needed)})</span></td>
-              <td class="num" data-label="Worse by at most">{c.upper ? ratio(c.upper) : NONE}</td>
-              <td data-label="Query"><a href={`/prometheus/api/v1/query?${new URLSearchParams({ query: c.canary_query, time: String(time) })}`} target="_blank" rel="noopener" title={c.canary_query}>canary</a>{" · "}<a href={`/prometheus/api/v1/query?${new URLSearchParams({ query: c.control_query, time: String(time) })}`} target="_blank" rel="noopener" title={c.control_query}>control</a></td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
-      {sorted.length > shown.length && <p class="none"><button type="button" class="linkish" onClick={() => setAll(true)}>{plural(sorted.length - shown.length, "comparison")} with weaker evidence</button></p>}
-    </PlainTable>
-  );
-}
-
-const cores = (v: number): string => `${sig3(v)} cores`;
-
-/** What answering costs the nodes of each side. */
-function SaturationTable({ list, at, open }: { list: readonly Saturation[]; at: string; open: boolean }) {
-  const asked = (query: string, time: string): string => `/prometheus/api/v1/query?${new URLSearchParams({ query, time: String(Date.parse(time) / 1000) })}`;
-  return (
-    <PlainTable name="Saturation">
-      <table class="rows" data-testid="saturation">
-        <caption class="sr">CPU and memory of canary and control</caption>
-        <thead><tr><th scope="col">Per gateway</th><th scope="col">Result</th><th scope="col" class="num" title="Minimum over the last 30 s">Canary</th><th scope="col" class="num" title="Maximum over the same period, or over the minutes before the step">Control</th><th scope="col" class="num">Limit</th><th scope="col">Query</th></tr></thead>
-        <tbody>
-          {list.map((c) => {
-            const format = c.what === "memory" ? bytes : cores;
-            return (
-              <tr key={c.what}>
-                <td>{c.what === "cpu" ? "CPU" : c.what === "memory" ? "Memory" : c.what}</td>
-                <td data-label="Result"><VerdictMark result={c.result} open={open} /></td>
-                <td class="num" data-label="Canary">{format(c.canary)}</td>
-                <td class="num" data-label="Control">{format(c.control)}</td>
-                <td class="num" data-label="Limit">{format(c.limit)}</td>
-                <td data-label="Query"><a href={asked(c.canary_query, at)} target="_blank" rel="noopener" title={c.canary_query}>canary</a>{" · "}<a href={asked(c.control_query, c.control_at)} target="_blank" rel="noopener" title={c.control_query}>control</a></td>
-              </tr>
-            );
-          })}
-        </tbody>
-      </table>
-    </PlainTable>
-  );
-}
-
 function Report({ report, now }: { report: RolloutReport; now: number }) {
-  const lines = [report.all, ...(report.endpoints ?? [])];
   return (
     <section aria-labelledby="report-title" data-testid="report">
       <header class="bar">
@@ -327,28 +260,7 @@ function Report({ report, now }: { report: RolloutReport; now: number }) {
         <span class="aside"><Time at={parseTime(report.before_from)} now={now} /> – <Time at={parseTime(report.before_to)} now={now} /> against <Time at={parseTime(report.after_from)} now={now} /> – <Time at={parseTime(report.after_to)} now={now} /></span>
       </header>
       {report.note && <p class="note">{report.note}</p>}
-      <PlainTable name="Before and after">
-        <table class="rows">
-          <caption class="sr">The group before and after the rollout</caption>
-          <thead><tr><th scope="col">Endpoint</th><th scope="col" class="num">Requests</th><th scope="col" class="num">Failed before</th><th scope="col" class="num">after</th><th scope="col" class="num">4xx before</th><th scope="col" class="num">after</th><th scope="col" class="num">p50 before</th><th scope="col" class="num">after</th><th scope="col" class="num">p99 before</th><th scope="col" class="num">after</th></tr></thead>
-          <tbody>
-            {lines.map((l, i) => (
-              <tr key={l.endpoint || i}>
-                <td>{l.endpoint ? <code>{l.endpoint}</code> : "all traffic"}</td>
-                <td class="num" data-label="Requests">{exact(l.after.requests)}</td>
-                <td class="num" data-label="Failed before">{ratio(l.before.error_ratio)}</td>
-                <td class="num" data-label="Failed after">{ratio(l.after.error_ratio)}</td>
-                <td class="num" data-label="4xx before">{exact(l.before.client_errors)}</td>
-                <td class="num" data-label="4xx after">{exact(l.after.client_errors)}</td>
-                <td class="num" data-label="p50 before">{seconds(l.before.p50)}</td>
-                <td class="num" data-label="p50 after">{seconds(l.after.p50)}</td>
-                <td class="num" data-label="p99 before">{seconds(l.before.p99)}</td>
-                <td class="num" data-label="p99 after">{seconds(l.after.p99)}</td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      </PlainTable>
+      <BeforeAndAfter report={report} />
     </section>
   );
 }

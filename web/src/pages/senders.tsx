@@ -1,18 +1,21 @@
 // Who sends telemetry, who is refused, and which services are declared gateways.
 
-import { useState } from "preact/hooks";
 import { may } from "../access";
 import { declareGateway, undeclareGateway } from "../actions";
 import type { Declaration, RefusedSender, Sender, SenderList } from "../api";
 import { versionOf } from "../client";
 import { Act, Pending, Progress } from "../components/act";
+import { type Column, exportOnly } from "../components/column";
 import { NamePicker, useScope } from "../components/names";
 import { Setup } from "../components/setup";
-import { type Column, Table } from "../components/table";
+import { Table } from "../components/table";
+import { COUNT, figure } from "../figure";
 import { Select } from "../form/fields";
 import { useForm } from "../form/state";
-import { ago, exact, NONE, parseTime } from "../format";
+import { ago, NONE, parseTime } from "../format";
+import { SAME_TIME, trafficHref } from "../links";
 import { lookup } from "../lookup";
+import { scopeOfGroups } from "../members";
 import { scoped, sendersPath } from "../resources";
 import { loginHref, nodeHref } from "../routes";
 import { managerNow, type Store, useData, useNow, useStore } from "../store";
@@ -45,7 +48,8 @@ export function Senders({ store }: { store: Store }) {
     { key: "service", label: "Service", sort: (s) => s.service, cell: (s) => s.service || NONE },
     ...(list?.items?.some((s) => s.environment) ? [{ key: "environment", label: "Environment", sort: (s: Sender) => s.environment, cell: (s: Sender) => s.environment || NONE }] : []),
     { key: "role", label: "Role", sort: (s) => s.role, cell: (s) => s.role },
-    { key: "signals", label: "Last sent", wrap: true, sort: (s) => s.last_seen, cell: signals },
+    { key: "signals", label: "Last sent", wrap: true, sort: (s) => s.last_seen, raw: (s) => s.last_seen, cell: signals },
+    { ...exportOnly<Sender>("kinds", "Signals", (s) => Object.keys(s.signals ?? {}).join(" ")), isFurther: true },
     { key: "counted", label: "Counted", wrap: true, sort: counted, cell: (s) => <span class={s.advice ? "tone-warn" : undefined}>{counted(s)}</span> },
     { key: "act", label: "", title: "Action", sort: () => null, cell: (s) => s.role === "service" && s.service && <Declare store={store} service={s.service} known={!!s.product} declared={declarationOf(list, s.service)} /> },
   ];
@@ -54,8 +58,8 @@ export function Senders({ store }: { store: Store }) {
     { key: "program", label: "Program", minor: true, sort: (r) => r.user_agent, cell: (r) => <span title={r.user_agent}>{r.user_agent?.slice(0, 32) || NONE}</span> },
     { key: "signal", label: "Signal", sort: (r) => r.signal, cell: (r) => r.signal || NONE },
     { key: "why", label: "Why, and what to change", wrap: true, sort: (r) => r.reason, cell: (r) => r.message },
-    { key: "count", label: "Exports", num: true, sort: (r) => r.count, cell: (r) => exact(r.count) },
-    { key: "last", label: "Last", sort: (r) => r.last_seen, cell: (r) => age(r.last_seen) },
+    { key: "count", label: "Exports", figure: (r) => figure(COUNT, r.count) },
+    { key: "last", label: "Last", sort: (r) => r.last_seen, raw: (r) => r.last_seen, cell: (r) => age(r.last_seen) },
   ];
   const removal = (d: Declaration) => ({ ...undeclareGateway(d.service), version: versionOf(d), lookup: lookup(sendersPath, (all) => !declarationOf(all, d.service)) });
   const undeclare = (d: Declaration) => (
@@ -63,7 +67,7 @@ export function Senders({ store }: { store: Store }) {
   );
   const declared: Column<Declaration>[] = [
     { key: "service", label: "Service", sort: (d) => d.service, cell: (d) => d.service },
-    { key: "group", label: "Group", sort: (d) => d.group, cell: (d) => <a href={`/endpoints?${new URLSearchParams({ group: d.group })}`}>{d.group}</a> },
+    { key: "group", label: "Group", sort: (d) => d.group, cell: (d) => <a href={trafficHref(scopeOfGroups([d.group]), SAME_TIME)}>{d.group}</a> },
     { key: "position", label: "Position", sort: (d) => d.position, cell: (d) => POSITIONS[d.position] },
     { key: "act", label: "", title: "Action", sort: () => null, cell: undeclare },
   ];
@@ -84,12 +88,11 @@ function counted(s: Sender): string {
 }
 
 function List<T>({ name, title, columns, rows, id }: { name: string; title: string; columns: Column<T>[]; rows: T[] | null | undefined; id: (row: T) => string }) {
-  const [sort, setSort] = useState("");
   if (!rows?.length) return null;
   return (
     <div data-testid={name}>
       <header class="bar"><h2>{title}</h2></header>
-      <Table caption={title} columns={columns} rows={rows} id={id} testid={(row) => `${name}-${id(row)}`} sort={sort} onSort={setSort} empty="" />
+      <Table caption={title} columns={columns} rows={rows} id={id} testid={(row) => `${name}-${id(row)}`} empty="" />
     </div>
   );
 }

@@ -1,9 +1,9 @@
 // How the rate limits of a group are divided among its nodes.
 
-import { useState } from "preact/hooks";
 import type { NodeShare } from "../api";
-import { type Column, Table } from "../components/table";
-import { rate, ratio } from "../format";
+import type { Column } from "../components/column";
+import { Table } from "../components/table";
+import { figure, RATE, SHARE } from "../figure";
 import { sharesPath } from "../resources";
 import { nodeHref } from "../routes";
 import { type Store, useData } from "../store";
@@ -12,17 +12,16 @@ const limitName = (s: NodeShare): string => `${s.method} ${s.path}${s.backend ? 
 
 const COLUMNS: readonly Column<NodeShare>[] = [
   { key: "endpoint", label: "Endpoint", sort: limitName, cell: limitName },
-  { key: "limit", label: "Limit", title: "for the whole group", num: true, sort: (s) => s.rate, cell: (s) => rate(s.rate) },
+  { key: "limit", label: "Limit", title: "for the whole group", figure: (s) => figure(RATE, s.rate) },
   { key: "node", label: "Gateway", sort: (s) => s.name, cell: (s) => s.name },
-  { key: "demand", label: "Demand", title: "including the requests that the limit refused", num: true, sort: (s) => s.demand, cell: (s) => rate(s.demand) },
-  { key: "share", label: "Share", num: true, sort: (s) => s.fraction, cell: (s) => ratio(s.fraction) },
-  { key: "allows", label: "Allows", num: true, sort: (s) => s.fraction * s.rate, cell: (s) => rate(s.fraction * s.rate) },
+  { key: "demand", label: "Demand", title: "including the requests that the limit refused", figure: (s) => figure(RATE, s.demand) },
+  { key: "share", label: "Share", figure: (s) => figure(SHARE, s.fraction) },
+  { key: "allows", label: "Allows", figure: (s) => figure(RATE, s.fraction * s.rate) },
 ];
 
 /** Shows nothing for a group without such limits. */
 export function Shares({ store, group }: { store: Store; group: string }) {
   const shares = useData(store, sharesPath(group)).body;
-  const [sort, setSort] = useState("");
   if (!shares?.items?.length) return null;
   return (
     <section aria-labelledby="shares-title" data-testid="shares">
@@ -32,7 +31,7 @@ export function Shares({ store, group }: { store: Store; group: string }) {
       </header>
       <Table
         caption="Shares" columns={COLUMNS} rows={shares.items} id={(s) => `${limitName(s)} ${s.node}`} testid={(s) => `share-row-${s.name}`}
-        href={(s) => nodeHref(s.node)} sort={sort} onSort={setSort} brief empty=""
+        href={(s) => nodeHref(s.node)} brief empty=""
       />
     </section>
   );

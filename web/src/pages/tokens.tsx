@@ -1,15 +1,16 @@
 // Join tokens, API tokens and the browsers that are logged in, for admins. A secret
 // is shown once.
 
-import { useState } from "preact/hooks";
 import { OPERATOR_OF } from "../access";
 import { createToken, endSession, revokeToken } from "../actions";
 import type { CreatedToken, Session, Token } from "../api";
 import { Act, Pending, Progress } from "../components/act";
+import type { Column } from "../components/column";
 import { Time } from "../components/marks";
 import { More } from "../components/more";
 import { Secret } from "../components/secret";
-import { type Column, Table } from "../components/table";
+import { Table } from "../components/table";
+import { COUNT, figure } from "../figure";
 import { number } from "../form/checks";
 import { Checkboxes, Input, named, Radios, Select } from "../form/fields";
 import { Form } from "../form/form";
@@ -24,19 +25,20 @@ import { parseDuration } from "../timetext";
 
 const FIELDS = ["kind", "name", "role", "group", "id"] as const;
 
+const isCounted = (t: Token): boolean => t.kind === "join" && !t.declared;
+
 export function TokensPage({ store }: { store: Store }) {
   const got = useData(store, tokensPath);
   const sessions = useData(store, sessionsPath);
   const query = useStore(store, (s) => s.route.query);
-  const [sort, setSort] = useState("");
   const now = managerNow(store.state, Date.now());
   const columns: Column<Token>[] = [
     { key: "name", label: "Token", sort: (t) => t.name || t.id, cell: (t) => t.name || t.id },
     { key: "kind", label: "Kind", sort: (t) => t.kind, cell: (t) => t.kind },
     { key: "role", label: "May", sort: (t) => t.role, cell: (t) => (t.kind === "join" ? `join ${t.group || "all groups"}${t.short_lived ? ", short-lived" : ""}` : mayDo(t)) },
-    { key: "uses", label: "Uses", num: true, sort: (t) => t.uses, raw: (t) => t.uses, cell: (t) => (t.kind === "join" && !t.declared ? (t.uses_max > 0 ? `${exact(t.uses)} of ${exact(t.uses_max)}` : exact(t.uses)) : NONE) },
+    { key: "uses", label: "Uses", figure: (t) => figure(COUNT, isCounted(t) ? t.uses : undefined), dress: (text, t) => (isCounted(t) && t.uses_max > 0 ? `${text} of ${exact(t.uses_max)}` : text) },
     { key: "created", label: "Created", sort: (t) => parseTime(t.created), cell: (t) => <Time at={parseTime(t.created)} now={now} /> },
-    { key: "expires", label: "Expires", sort: (t) => parseTime(t.expires), cell: (t) => (t.declared ? "with its file" : ends(t, now)) },
+    { key: "expires", label: "Expires", sort: (t) => parseTime(t.expires), raw: (t) => (parseTime(t.expires) ? t.expires : undefined), cell: (t) => (t.declared ? "with its file" : ends(t, now)) },
     { key: "id", label: "Id", minor: true, sort: (t) => t.id, cell: (t) => <code>{t.id}</code> },
     {
       key: "do", label: "", sort: () => undefined,
@@ -59,7 +61,7 @@ export function TokensPage({ store }: { store: Store }) {
         <header class="bar"><h1 id="title">Tokens</h1></header>
         <Pending what="The tokens" state={got.state} problem={got.problem} has={got.body !== undefined}>
           <Table
-            caption="Tokens" columns={columns} rows={got.body?.items ?? []} id={(t) => t.id} testid={(t) => `token-row-${t.id}`} sort={sort} onSort={setSort}
+            caption="Tokens" columns={columns} rows={got.body?.items ?? []} id={(t) => t.id} testid={(t) => `token-row-${t.id}`}
             fields={(t) => ({ kind: t.kind, name: t.name ?? "", role: t.role ?? "", group: t.group ?? "", id: t.id })} fieldNames={FIELDS} hint="kind:join" filter={query.get("q") ?? ""} onFilter={(q) => navigate(store, withKey(query, "q", q), true)}
             empty="There are no tokens."
           />
@@ -91,13 +93,12 @@ function LossOf({ t, tokens, sessions }: { t: Token; tokens: readonly Token[]; s
 /** The browsers that are logged in. */
 function Sessions({ store, now }: { store: Store; now: number }) {
   const got = useData(store, sessionsPath);
-  const [sort, setSort] = useState("");
   const columns: Column<Session>[] = [
     { key: "name", label: "Logged in", sort: (s) => s.name, cell: (s) => <>{s.name}{s.current && " (this browser)"}</> },
     { key: "may", label: "May", sort: mayDo, cell: mayDo },
     { key: "address", label: "From", sort: (s) => s.address, cell: (s) => s.address || NONE },
     { key: "created", label: "Since", sort: (s) => parseTime(s.created), cell: (s) => <Time at={parseTime(s.created)} now={now} /> },
-    { key: "expires", label: "Expires", sort: (s) => parseTime(s.expires), cell: (s) => `in ${span((parseTime(s.expires) ?? now) - now)}` },
+    { key: "expires", label: "Expires", sort: (s) => parseTime(s.expires), raw: (s) => s.expires, cell: (s) => `in ${span((parseTime(s.expires) ?? now) - now)}` },
     { key: "token", label: "Token", minor: true, sort: (s) => s.token, cell: (s) => (s.token ? <code>{s.token}</code> : NONE) },
     {
       key: "do", label: "", sort: () => undefined,
@@ -115,7 +116,7 @@ function Sessions({ store, now }: { store: Store; now: number }) {
     <section aria-labelledby="sessions-title">
       <header class="bar"><h2 id="sessions-title">Browser sessions</h2></header>
       <Pending what="The logins" state={got.state} problem={got.problem} has={got.body !== undefined}>
-        <Table caption="Browser sessions" columns={columns} rows={got.body?.items ?? []} id={(s) => s.id} testid={(s) => `session-row-${s.id}`} sort={sort} onSort={setSort} brief empty="No browser is logged in." />
+        <Table caption="Browser sessions" columns={columns} rows={got.body?.items ?? []} id={(s) => s.id} testid={(s) => `session-row-${s.id}`} brief empty="No browser is logged in." />
       </Pending>
     </section>
   );

@@ -8,9 +8,12 @@ import { Pending } from "../components/act";
 import { Fact, Facts } from "../components/facts";
 import { Shape, Time } from "../components/marks";
 import { exact, plural, seconds } from "../format";
+import { type LinkTime, requestsHref, SAME_TIME, traceHref, trafficHref } from "../links";
+import { scopeOf, scopeOfGroups } from "../members";
 import { navigate } from "../navigate";
 import { tracePath, traceRequestsPath } from "../resources";
-import { backendHref, consumerHref, endpointHref, nodeHref, requestsHref, traceHref, withKeys } from "../routes";
+import { around, nodeHref, withKeys } from "../routes";
+import type { Scope } from "../search";
 import { managerNow, type Store, useData, useStore } from "../store";
 import { causeOf, drawn, errorOf, type SpanRow, tagOf, type TraceView, viewTrace } from "../trace";
 import { reasonOf } from "../traffic";
@@ -26,20 +29,23 @@ export function TracePage({ store, id }: { store: Store; id: string }) {
   const view = useMemo(() => (trace ? viewTrace(trace) : undefined), [trace]);
   const cause = useMemo(() => view && causeOf(view.rows), [view]);
   const now = managerNow(store.state, Date.now());
-  if (!trace || !view) return got.state === "failed" && got.status !== 404 ? <Pending what="The trace" state="failed" problem={got.problem} has={false}>{null}</Pending> : <NotKept id={id} loading={got.state === "loading"} />;
+  if (!trace || !view) return got.state === "failed" && got.status !== 404 ? <Pending what="The trace" state="failed" problem={got.problem} has={false}>{null}</Pending> : <NotKept id={id} scope={scopeOf(query)} loading={got.state === "loading"} />;
   const chosen = query.get("span") ?? (cause ?? view.rows[0])?.span.spanID ?? "";
   const row = view.rows.find((r) => r.span.spanID === chosen);
   const process = row ? trace.processes[row.span.processID] : undefined;
   const instance = tagOf(process?.tags, "service.instance.id");
   const node = nodes.find((n) => n.id === instance);
   const request = requests.find((r) => r.span_id === chosen) ?? requests.find((r) => r.reason) ?? requests[0];
+  const scope = request ? scopeOfGroups([request.group]) : scopeOf(query);
+  // Without a chosen time, the links show that of the trace.
+  const time = query.has("w") || query.has("from") ? SAME_TIME : around(view.start / 1e6, (view.start + view.duration) / 1e6, now / 1000);
   // Only the calls of gateways are in the traffic.
   const ofGateway = view.rows.some((r) => r.service === row?.service && requests.some((q) => q.span_id === r.span.spanID));
   return (
     <>
       <section aria-labelledby="title">
-        <header class="bar"><h1 id="title"><span class="crumb"><a href="/requests">Requests</a> / </span>{view.name}</h1></header>
-        <Outcome r={request} cause={cause} />
+        <header class="bar"><h1 id="title"><span class="crumb"><a href={requestsHref(scopeOf(query), SAME_TIME)}>Requests</a> / </span>{view.name}</h1></header>
+        <Outcome r={request} cause={cause} scope={scope} time={time} />
         <Facts>
           <Fact name="Started"><Time at={view.start / 1000} now={now} exact /></Fact>
           <Fact name="Duration">{seconds(view.duration / 1e6)}</Fact>
@@ -47,8 +53,8 @@ export function TracePage({ store, id }: { store: Store; id: string }) {
           <Fact name="Failed spans">{exact(view.errors)}</Fact>
           <Fact name="Services">{view.services.join(", ")}</Fact>
           <Fact name="ID"><code>{view.id}</code></Fact>
-          {request?.consumer && <Fact name="Consumer"><a href={consumerHref(request.consumer)}><bdi>{request.consumer}</bdi></a></Fact>}
-          {request?.client && <Fact name="Client"><a href={requestsHref({ client: request.client })}>{request.client}</a></Fact>}
+          {request?.consumer && <Fact name="Consumer"><a href={trafficHref({ ...scope, consumer: request.consumer }, time)}><bdi>{request.consumer}</bdi></a></Fact>}
+          {request?.client && <Fact name="Client"><a href={requestsHref({ ...scope, client: request.client }, time)}>{request.client}</a></Fact>}
           {request?.request_id && <Fact name="X-Request-Id"><code>{request.request_id}</code></Fact>}
         </Facts>
         {view.orphans > 0 && <p class="note">{plural(view.orphans, "span")} {view.orphans === 1 ? "has" : "have"} a missing parent: it may belong to the caller, may not have arrived yet, or may be outside your groups.</p>}
@@ -58,9 +64,9 @@ export function TracePage({ store, id }: { store: Store; id: string }) {
         {row && (
           <section class="panel spanbox" aria-labelledby="span-title" data-testid="span-details">
             <h2 id="span-title">{row.span.operationName}</h2>
-            <p class="aside">{row.service}{row.calls && <> calls {ofGateway ? <a href={backendHref(row.calls)}>{row.calls}</a> : row.calls}</>} · {seconds(row.span.duration / 1e6)}{row.span.startTime > view.start && `, starting after ${seconds((row.span.startTime - view.start) / 1e6)}`}</p>
+            <p class="aside">{row.service}{row.calls && <> calls {ofGateway ? <a href={trafficHref({ ...scope, backend: row.calls }, time)}>{row.calls}</a> : row.calls}</>} · {seconds(row.span.duration / 1e6)}{row.span.startTime > view.start && `, starting after ${seconds((row.span.startTime - view.start) / 1e6)}`}</p>
             {(row.span.warnings ?? []).map((w) => <p key={w} class="note">{w}</p>)}
-            <Links span={row.span} view={view} />
+            <Links span={row.span} view={view} scope={scopeOf(query)} />
             <Tags name="Attributes" tags={row.span.tags} />
             {(row.span.logs ?? []).map((l, i) => <Tags key={i} name={`Event at ${seconds((l.timestamp - view.start) / 1e6)}`} tags={l.fields} />)}
             {node && <p>On gateway <a href={nodeHref(node.id)}>{node.name || node.id}</a></p>}
@@ -76,7 +82,7 @@ export function TracePage({ store, id }: { store: Store; id: string }) {
 const MOST_ERROR = 200;
 
 /** The headline: the error of the cause, and what became of the request. */
-function Outcome({ r, cause }: { r: KeptRequest | undefined; cause: SpanRow | undefined }) {
+function Outcome({ r, cause, ...links }: { r: KeptRequest | undefined; cause: SpanRow | undefined; scope: Scope; time: LinkTime }) {
   if (!r && !cause) return null;
   // The gateway's reason says more than the errors of its own span and its calls.
   const isOwn = r?.reason && [cause, cause?.parent].some((s) => s?.span.spanID === r.span_id);
@@ -90,33 +96,33 @@ function Outcome({ r, cause }: { r: KeptRequest | undefined; cause: SpanRow | un
           {error ? <>: <strong><bdi>{error.slice(0, MOST_ERROR)}</bdi>{error.length > MOST_ERROR && "…"}</strong></> : "."}
         </p>
       )}
-      {r && <RequestOutcome r={r} leads={!behind} />}
+      {r && <RequestOutcome r={r} leads={!behind} {...links} />}
     </div>
   );
 }
 
 /** A request's status, its reason and its error text. */
-function RequestOutcome({ r, leads }: { r: KeptRequest; leads: boolean }) {
-  const endpoint = { method: r.method, route: r.route ?? "" };
+function RequestOutcome({ r, leads, scope, time }: { r: KeptRequest; leads: boolean; scope: Scope; time: LinkTime }) {
+  const endpoint = { ...scope, method: r.method, route: r.route ?? "" };
   return (
     <>
       <p class={leads ? "sentence" : undefined}>
         {r.method} {r.path} got {r.status || "no response"}
         {r.reason ? <>: <strong>{reasonOf(r)}</strong></> : r.slow && `, but took an unusually long ${seconds(r.duration)}`}
-        {r.backend && <> at <a href={backendHref(r.backend)}>{r.backend}</a></>}.
+        {r.backend && <> at <a href={trafficHref({ ...scope, backend: r.backend }, time)}>{r.backend}</a></>}.
       </p>
       {r.error && <p><code>{r.error}</code></p>}
       {r.derived && <p class="aside">The reason is derived from the status code, because this gateway reports none.</p>}
       <p class="example">
-        {r.route && <a href={endpointHref(endpoint)}>Endpoint {r.method} {r.route}</a>}
-        {r.reason && <a href={requestsHref({ ...endpoint, reason: r.reason })}>Requests with the same reason</a>}
+        {r.route && <a href={trafficHref(endpoint, time)}>Endpoint {r.method} {r.route}</a>}
+        {r.reason && <a href={requestsHref({ ...endpoint, reason: r.reason }, time)}>Requests with the same reason</a>}
       </p>
     </>
   );
 }
 
 /** The spans that a span links to, such as the producers of the messages that it handles. */
-function Links({ span, view }: { span: JaegerSpan; view: TraceView }) {
+function Links({ span, view, scope }: { span: JaegerSpan; view: TraceView; scope: Scope }) {
   const links = (span.references ?? []).filter((l) => l.refType !== "CHILD_OF" || l.traceID !== view.id);
   if (links.length === 0) return null;
   const nameOf = (id: string): string => view.rows.find((r) => r.span.spanID === id)?.span.operationName ?? `Span ${id}`;
@@ -124,20 +130,20 @@ function Links({ span, view }: { span: JaegerSpan; view: TraceView }) {
     <>
       <h3>Links</h3>
       {links.map((l, i) => (
-        <p key={i}><a href={`${traceHref(l.traceID)}?span=${encodeURIComponent(l.spanID)}`}>{l.traceID === view.id ? `${nameOf(l.spanID)} in this trace` : `Trace ${l.traceID}`}</a></p>
+        <p key={i}><a href={traceHref({ trace_id: l.traceID, span_id: l.spanID }, scope, SAME_TIME)}>{l.traceID === view.id ? `${nameOf(l.spanID)} in this trace` : `Trace ${l.traceID}`}</a></p>
       ))}
     </>
   );
 }
 
-function NotKept({ id, loading }: { id: string; loading: boolean }) {
+function NotKept({ id, scope, loading }: { id: string; scope: Scope; loading: boolean }) {
   if (loading) return <p class="waiting">Loading the trace…</p>;
   return (
     <section class="gone">
       <h1>There is no trace {id}</h1>
       <p>
         Gateways keep failed and unusually slow requests, and only a sample of the others. A trace takes a few seconds to arrive, and old ones expire.{" "}
-        <a href="/requests">Find requests</a>
+        <a href={requestsHref(scope, SAME_TIME)}>Find requests</a>
       </p>
     </section>
   );

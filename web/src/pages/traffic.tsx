@@ -18,10 +18,10 @@ import { SilenceButton } from "../components/silencebutton";
 import { WindowPicker } from "../components/window";
 import { between, exact } from "../format";
 import { concerns } from "../health";
+import { SAME_TIME, trafficHref } from "../links";
 import { linesOfFilters } from "../matchers";
 import { type Answer, asUnderstood, blames, COMPARISONS, countsCalls, hasConsumers, type Question, questionOf, sameRange } from "../question";
 import { configuredNeed, type Loaded } from "../resources";
-import { trafficHref } from "../routes";
 import { type Store, useData, useManaged, useStore } from "../store";
 import { selectsUnknown, singles, understood } from "../terms";
 import { type Dimension, DIMENSIONS, type Line, rangeOf } from "../traffic";
@@ -57,7 +57,7 @@ export function TrafficPage({ store }: { store: Store }) {
           <p class="note concern">
             <span>
               The reasons of calls are not kept by endpoint or status, so this view counts the requests that failed for this reason. An endpoint that merges several backends
-              has <a href={trafficHref({ ...filters, reason: "incomplete", status: "", by: question.tables.join() })}>an incomplete response</a> instead.
+              has <a href={trafficHref({ ...filters, reason: "incomplete", status: "", by: question.tables.join() }, SAME_TIME)}>an incomplete response</a> instead.
             </span>
           </p>
         )}
