@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/report/words"
@@ -115,6 +116,8 @@ func newSendersDeclare(conn *connection) *cobra.Command {
 		Long: `Declare makes all senders with this service.name unmanaged gateways, in a group of their own. Their
 requests count from their next export on.
 
+Production, or else the first environment, gets that group. Each other environment gets one such as NAME-staging.
+
 A proxy in front of other gateways is left out of the cluster's total, and its group begins with "proxy:".
 By default a service is taken for such a proxy while the manager has any other gateway.`,
 		Example: "  binnacle senders declare traefik\n  binnacle senders declare partner-api --position beside",
@@ -130,6 +133,7 @@ By default a service is taken for such a proxy while the manager has any other g
 				}
 				return conn.print(cmd.OutOrStdout(), d, func(w io.Writer) {
 					printf(w, "%s counts as a gateway, in the group %s.\n", d.Service, d.Group)
+					printOtherEnvironments(w, d, list.Items)
 					if dialect.IsProxy(d.Group) {
 						fmt.Fprintln(w, "The cluster's total leaves it out. If its requests pass no other gateway, use --position beside.")
 					}
@@ -143,6 +147,22 @@ By default a service is taken for such a proxy while the manager has any other g
 	cmd.Flags().StringVar((*string)(&r.Group), "group", "", "`NAME` of its group (default made from the service's name)")
 	cmd.Flags().StringVar(&r.Position, "position", "auto", "`POSITION` relative to the other gateways: front, beside or auto")
 	return cmd
+}
+
+// printOtherEnvironments names the groups that a service has besides the declared one.
+func printOtherEnvironments(w io.Writer, d api.Declaration, senders []api.Sender) {
+	named := []binnacle.Group{d.Group}
+	for _, s := range senders {
+		if s.Service != d.Service || s.Role != string(dialect.Gateway) || slices.Contains(named, s.Group) {
+			continue
+		}
+		named = append(named, s.Group)
+		if s.Environment == "" {
+			printf(w, "Its gateways without an environment count apart, in the group %s.\n", s.Group)
+		} else {
+			printf(w, "Its environment %s counts apart, in the group %s.\n", s.Environment, s.Group)
+		}
+	}
 }
 
 func newSendersUndeclare(conn *connection) *cobra.Command {

@@ -132,8 +132,7 @@ func (s Selection) Remedy() string {
 	case other.HasNodes:
 		return "To tell them apart, enroll the nodes of each environment in a group of their own."
 	case other.IsDeclared:
-		return "To tell them apart, give each a service name of its own, in Traefik with metrics.otlp.serviceName " +
-			"and tracing.serviceName, and declare each of those names."
+		return "To tell them apart, declare each service with a --group of its own, and let the gateways name their environment in their metrics."
 	}
 	return "To tell them apart, run the managers with --split-unmanaged-group and without --single-unmanaged-group, " +
 		"and let the gateways name their environment in their metrics."

@@ -13,9 +13,22 @@ import (
 
 // groupOf returns the declared or derived group of some gateways, or "".
 func (f *finder) groupOf(service, environment string, isGateway bool) binnacle.Group {
+	declared := f.declaredGroup(service)
+	if declared == "" && !isGateway {
+		return ""
+	}
 	for _, d := range f.declared {
-		isDeclared := d.Position != api.PositionDerived
-		if d.Service == service && (isDeclared || (isGateway && d.Environment == environment)) {
+		if d.Service == service && d.Position == api.PositionDerived && d.Environment == environment {
+			return d.Group
+		}
+	}
+	return declared
+}
+
+// declaredGroup returns the group with which a service was declared, or "". Its other environments have derived ones.
+func (f *finder) declaredGroup(service string) binnacle.Group {
+	for _, d := range f.declared {
+		if d.Service == service && d.Position != api.PositionDerived {
 			return d.Group
 		}
 	}
@@ -25,7 +38,7 @@ func (f *finder) groupOf(service, environment string, isGateway bool) binnacle.G
 // servicesOf returns the services of a group of unmanaged gateways. The empty group stands for all that f selects.
 func (f *finder) servicesOf(g binnacle.Group) (services []string) {
 	for _, d := range f.declared {
-		isSelected := g == d.Group || (g == "" && d.Position != api.PositionDerived) // A search among all finds the others anyway.
+		isSelected := g == d.Group || (g == "" && f.declaredGroup(d.Service) != "") // A search among all finds the others anyway.
 		if isSelected && f.filter.Group.Has(d.Group) && !slices.Contains(services, d.Service) {
 			services = append(services, d.Service)
 		}

@@ -252,6 +252,26 @@ func TestInvalidQueries(t *testing.T) {
 	}
 }
 
+func TestDeclaredEnvironmentsHaveTheirOwnRequests(t *testing.T) {
+	td := ptrace.NewTraces()
+	for i, environment := range []string{"production", "staging", "test"} {
+		addRequest(td, i+1, "proxy-"+environment, "http.status_code=502 error")
+		td.ResourceSpans().At(i).Resource().Attributes().PutStr("deployment.environment.name", environment)
+	}
+	store := storeOf(t, td)
+	declared := []api.Declaration{
+		{Service: "shop", Group: "front"},
+		{Service: "shop", Environment: "staging", Group: "front-staging", Position: api.PositionDerived},
+		{Service: "shop", Environment: "test", Group: "front-test", Position: api.PositionDerived},
+	}
+	for group, want := range map[binnacle.Group][]int{"": {3, 2, 1}, "front": {1}, "front-staging": {2}} {
+		list, err := Find(t.Context(), store, api.RequestQuery{Group: group, Status: "502"}, declared...)
+		if err != nil || !slices.Equal(numbers(list), want) {
+			t.Errorf("group %q: got %v, %v; want %v", group, numbers(list), err, want)
+		}
+	}
+}
+
 // Kong and Envoy use the names from before the HTTP conventions became stable.
 func TestOlderNamesAreFound(t *testing.T) {
 	td := ptrace.NewTraces()

@@ -31,9 +31,12 @@ type declaration struct {
 	Group    binnacle.Group `json:"group"`
 	Position string         `json:"position"`
 	Since    time.Time      `json:"since"`
+	// Holder and Environments are empty until the service has exported metrics; see environments.go.
+	Holder       *holder              `json:"holder,omitempty"`
+	Environments map[string]time.Time `json:"environments,omitempty"`
 }
 
-// Group is a dialect.Declared.
+// Group returns the declared group of a service, or "".
 func (s *Service) Group(service string) binnacle.Group {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -87,6 +90,17 @@ func (s *Service) declaration(service string) api.Declaration {
 	return shown
 }
 
+// groupsOf returns the groups of all environments of a declaration.
+func (s *Service) groupsOf(d api.Declaration) []binnacle.Group {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	groups := []binnacle.Group{d.Group}
+	for _, other := range s.environmentGroupsLocked(d.Service) {
+		groups = append(groups, other.Group)
+	}
+	return groups
+}
+
 var notInGroup = regexp.MustCompile(`[^a-z0-9._-]+`)
 
 // Declare makes a service a gateway, or replaces its declaration. Errors about the request are of type *api.Problem.
@@ -97,11 +111,20 @@ func (s *Service) Declare(ctx context.Context, service string, r api.Declaration
 	d := declaration{Group: cmp.Or(r.Group, derived), Position: cmp.Or(r.Position, auto), Since: time.Now().UTC()}
 	if old, ok := s.declarations.All()[service]; ok {
 		d.Since = old.Since
+		d.Holder = old.Holder
+		d.Environments = old.Environments
 	} else if len(s.declarations.All()) >= maxDeclarations {
 		return api.Declaration{}, httpkit.Fail(http.StatusConflict, "%d services are declared, which is the limit: undeclare some first", maxDeclarations)
 	}
 	if err := s.check(service, d); err != nil {
 		return api.Declaration{}, err
+	}
+	if d.Holder == nil { // All managers then count the next exports alike.
+		s.mu.Lock()
+		e := cmp.Or(s.environmentsLocked(service), s.findEnvironmentsLocked(service))
+		d.Holder = e.holder
+		d.Environments = maps.Clone(e.seen)
+		s.mu.Unlock()
 	}
 	if err := s.declarations.Write(ctx, map[string]*declaration{service: &d}); err != nil {
 		return api.Declaration{}, err

@@ -62,6 +62,9 @@ func (s *Service) Directory() services.Directory {
 			m.PartedInto = succession.PartedInto
 			m.Former = former[key.deployment]
 		}
+		if m.IsDeclared {
+			m.Former = s.formerDeclaredLocked(key.deployment)
+		}
 		d = append(d, m)
 	}
 	slices.SortFunc(d, func(a, b services.Member) int {
@@ -98,27 +101,26 @@ func (s *Service) noteUnmanagedLocked(all members) {
 			all.note(d, s.derivedGroupLocked(d), known.last)
 		}
 	}
-	hasReported := map[string]bool{}
 	for _, src := range s.sources {
 		if group, isGateway := s.groupOfLocked(src); isGateway && !src.isManaged() && !src.predatesGroups {
 			all.note(src.deployment, group, src.heard)
-			hasReported[src.Service] = true
 		}
 	}
 	for id, one := range s.others {
-		group := s.groupLocked(id.service)
-		if group != "" && !one.isResumed && !one.signals[metrics].IsZero() { // An ephemeral environment has no source.
-			all.note(deployment{id.service, one.environment}, group, one.last)
-			hasReported[id.service] = true
-		}
 		for _, environment := range one.settledEnvironments() {
 			_, group := s.roleLocked(id, one)
 			all.note(deployment{id.service, environment}, group, one.last)
 		}
 	}
 	for service := range s.declarations.All() {
-		if !hasReported[service] {
+		e := s.environmentsLocked(service)
+		if e == nil || e.holder == nil {
 			all.note(deployment{Service: service}, s.groupLocked(service), time.Time{})
+			continue
+		}
+		for _, name := range e.names() {
+			d := deployment{service, name}
+			all.note(d, s.declaredGroupLocked(d), e.seen[name])
 		}
 	}
 }

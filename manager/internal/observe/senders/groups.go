@@ -245,6 +245,9 @@ func (s *Service) Groups() []api.Declaration {
 	list := s.Declarations()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	for service := range s.declarations.All() {
+		list = append(list, s.environmentGroupsLocked(service)...)
+	}
 	for d := range s.groups.seen {
 		if group := s.derivedGroupLocked(d); group != "" && s.groupLocked(d.Service) == "" {
 			list = append(list, api.Declaration{Service: d.Service, Environment: d.Environment, Group: group, Position: api.PositionDerived})

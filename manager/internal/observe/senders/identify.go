@@ -1,6 +1,8 @@
 package senders
 
 import (
+	"cmp"
+
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/counts/meaning"
@@ -20,8 +22,12 @@ func (s *Service) Identify(o binnacle.Origin, res *wire.Resource) (dialect.Role,
 		d = idleGateway
 	}
 	role, group := dialect.Declared(s.groupLocked).RoleOf(o, of.Service, d)
-	if role != dialect.Gateway || group != "" {
+	if role != dialect.Gateway {
 		return role, group
+	}
+	if isDeclared := group != ""; isDeclared {
+		s.noteDeclaredLocked(of)
+		return role, cmp.Or(s.declaredGroupLocked(of), group) // The declaration can end at any moment.
 	}
 	id, _ := res.Attrs.Get("service.instance.id")
 	s.noteDeploymentLocked(of, binnacle.NodeID(id.View()))

@@ -95,7 +95,10 @@ func (src *source) sharesAddress(other *source, book *addresses.Book) bool {
 func (src *source) isRenameOf(old *source, earlier []Rename, book *addresses.Book) bool {
 	isRollback := slices.ContainsFunc(earlier, func(r Rename) bool { return r.from == src.deployment && r.to == old.deployment })
 	gainsEnvironment := old.Environment == "" && src.Service == old.Service
-	if !src.Native || src.began.IsZero() || (src.Environment != old.Environment && !gainsEnvironment && !isRollback) {
+	// A gateway that needs a declaration keeps its service, and can change only its environment.
+	isDeclaredPair := !src.Native && !src.isManaged() && src.Service == old.Service
+	isComparable := (src.Native && old.Native) || isDeclaredPair
+	if !isComparable || src.began.IsZero() || (src.Environment != old.Environment && !gainsEnvironment && !isRollback) {
 		return false
 	}
 	firstStop := old.heard
@@ -109,7 +112,7 @@ func (src *source) isRenameOf(old *source, earlier []Rename, book *addresses.Boo
 		return false
 	}
 	if len(src.routes) == 0 || len(old.routes) == 0 {
-		return gainsEnvironment || src.sharesAddress(old, book)
+		return gainsEnvironment || isDeclaredPair || src.sharesAddress(old, book)
 	}
 	shared := 0
 	for route := range src.routes {
@@ -129,7 +132,7 @@ func (s *Service) followRenamesLocked() {
 			patience = max(patience, g.SilentAfter)
 		}
 		// A group that has been silent for longer has its incident.
-		if silent := time.Since(old.heard); !old.Native || silent < patience/2 || silent > patience {
+		if silent := time.Since(old.heard); old.isManaged() || silent < patience/2 || silent > patience {
 			continue
 		}
 		successors := s.successorsLocked(old)
@@ -143,6 +146,7 @@ func (s *Service) followRenamesLocked() {
 		rename.to = next.deployment
 		rename.gateways = len(old.Gateways)
 		s.groups.succeed(old.deployment, successors)
+		s.passDeclaredGroupLocked(old.deployment, successors)
 		rename.To = s.nameLocked(next)
 		s.renames = append(s.renames[max(0, len(s.renames)+1-maxRenames):], rename)
 		delete(s.sources, key)

@@ -150,7 +150,7 @@ func (s *Service) groupOfLocked(src *source) (binnacle.Group, bool) {
 	if src.isManaged() {
 		return src.Group, true
 	}
-	g := s.groupLocked(src.Service)
+	g := s.declaredGroupLocked(src.deployment)
 	if g == "" && src.Native {
 		return s.derivedGroupLocked(src.deployment), true
 	}

@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/manager/access"
@@ -44,7 +43,7 @@ func (a API) listSenders(r *http.Request) (api.SenderList, error) {
 	selected := feature.Selected(r)
 	list := a.Senders.List()
 	list.Items = slices.DeleteFunc(list.Items, func(s api.Sender) bool { return !selected.Groups.HasAny(services.OfSender(s)) })
-	list.Declarations = feature.KeepSelected(r, list.Declarations, func(d api.Declaration) binnacle.Group { return d.Group })
+	list.Declarations = slices.DeleteFunc(list.Declarations, func(d api.Declaration) bool { return !selected.Groups.HasAny(a.Senders.groupsOf(d)) })
 	list.Notices = selected.Notices
 	return list, nil
 }

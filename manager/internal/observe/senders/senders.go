@@ -63,6 +63,7 @@ type Service struct {
 	refusals      map[refusalID]*refusal
 	sources       map[string]*source                // by their keys
 	services      map[gatewayService]*storedService // that have exported since the start
+	environments  map[string]*environments          // by declared service
 	groups        derivedGroups
 	renames       []Rename  // the oldest first
 	overflowed    time.Time // when an entry last found no room
@@ -124,6 +125,7 @@ func Open(ctx context.Context, o Options) (s *Service, err error) {
 	s = &Service{o: o, nodes: map[senderID]*sender{}, others: map[senderID]*sender{}, refusals: map[refusalID]*refusal{}}
 	s.sources = map[string]*source{}
 	s.services = map[gatewayService]*storedService{}
+	s.environments = map[string]*environments{}
 	if s.declarations, err = mirror.Open[declaration](ctx, o.State, "declared-gateways/", o.Log); err != nil {
 		return nil, fmt.Errorf("read the declared gateways: %w", err)
 	}
@@ -211,7 +213,11 @@ func (s *Service) Counts() *api.SenderCounts {
 func (s *Service) roleLocked(id senderID, one *sender) (dialect.Role, binnacle.Group) {
 	role, group := dialect.Declared(s.groupLocked).RoleOf(one.origin, id.service, one.dialect)
 	switch {
-	case role != dialect.Gateway || group != "":
+	case role != dialect.Gateway:
+	case group != "" && one.isResumed:
+		group = s.resumedGroupLocked(id.service, one.formerGroup)
+	case group != "":
+		group = s.declaredGroupLocked(deployment{id.service, one.environment})
 	case one.isResumed:
 		group = one.formerGroup
 	default:

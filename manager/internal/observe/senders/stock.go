@@ -163,7 +163,7 @@ func (s *Service) stockTroubles() (lines []api.Trouble) {
 	s.mu.Lock()
 	for id, one := range s.others {
 		isSilent := time.Since(one.last) > silentAfter(s.o.Interval(id.instance), false)
-		isParted := s.groupLocked(id.service) == "" && !s.o.Grouping.Single
+		isParted := s.groupLocked(id.service) != "" || !s.o.Grouping.Single
 		others := one.settledEnvironments()
 		if len(others) > 0 && isParted && !isSilent {
 			environments[id.service] = append(environments[id.service], others...)
