@@ -25,7 +25,7 @@ const (
 
 // restoreSources expects the stored gateways to report from now on.
 func (s *Service) restoreSources() {
-	now := time.Now().UTC()
+	now := s.opened
 	for key, stored := range s.expected.All() {
 		if len(stored.Gateways) == 0 || stored.key() != key {
 			continue

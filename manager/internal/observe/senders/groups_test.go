@@ -228,15 +228,33 @@ func TestAdviceNamesTheDisabledLayer(t *testing.T) {
 	}
 }
 
-func TestALaterRefusalDoesNotExplainASilence(t *testing.T) {
-	for after, want := range map[time.Duration]bool{10 * time.Second: true, 2 * time.Minute: false} {
+func TestOnlyARefusalThatBeginsWithASilenceExplainsIt(t *testing.T) {
+	const sec = time.Second
+	for name, c := range map[string]struct {
+		// refusals are relative to the last export.
+		refusals    []time.Duration
+		isRetryable bool
+		want        Cause
+	}{
+		"in place of the next export": {[]time.Duration{10 * sec}, false, CauseRefusal},
+		"later":                       {[]time.Duration{120 * sec}, false, CauseUnknown},
+		"while it was heard":          {[]time.Duration{-5 * sec, 5 * sec}, false, CauseUnknown},
+		"again after a long pause":    {[]time.Duration{-600 * sec, 10 * sec}, false, CauseRefusal},
+		"by an overloaded manager":    {[]time.Duration{-10 * sec, 10 * sec}, true, CauseRefusal},
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := openGrouped(t, memory(t), Grouping{})
-			serve(t, s, production)
-			testkit.Step(after)
-			s.Refused(otlp.Refused{Peer: replicaHost, Reason: "unauthenticated"})
-			if got := s.Reporting()[0]; got.IsRefused != want || got.Refusal == nil {
-				t.Errorf("after %v: got %+v; want a refusal, and IsRefused %v", after, got, want)
+			last := time.Now().Add(time.Hour)
+			time.AfterFunc(time.Hour, func() { production.send(t, s) })
+			for _, after := range c.refusals {
+				testkit.Step(time.Until(last.Add(after)))
+				s.Refused(otlp.Refused{Peer: replicaHost, Reason: "any", Retryable: c.isRetryable})
+			}
+			if got := s.Reporting()[0]; got.Cause != c.want || got.Refusal == nil {
+				t.Errorf("%s: got %+v; want a refusal, and the cause %v", name, got, c.want)
+			}
+			if got := s.RefusalOf("a"); (got != nil) != (c.want == CauseRefusal) {
+				t.Errorf("%s: got %+v as the gateway's refusal; want the cause %v", name, got, c.want)
 			}
 		})
 	}

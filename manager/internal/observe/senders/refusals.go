@@ -15,14 +15,23 @@ type refusalID struct{ address, userAgent, signal, reason string }
 
 type refusal struct {
 	api.RefusedSender
-	from  netip.Addr
+	from netip.Addr
+	// first is the start of the latest run of refusals.
 	first time.Time
+	// isRetryable says that the manager could not take the latest export, whoever had sent it.
+	isRetryable bool
 }
 
-// explains reports whether the refusals began in time to be the reason why a sender fell silent. Later
-// ones can be those of another program at its address.
+// runEndsAfter is the longest pause within a run of refusals. It is above the intervals and the retries of exporters.
+const runEndsAfter = 5 * time.Minute
+
+// explains reports whether the refusals began when a sender at their address fell silent. The manager does not
+// read a refused export, so only that time links them. Earlier and later ones can be those of another program.
 func (r *refusal) explains(heard time.Time, silentAfter time.Duration) bool {
-	return r.LastSeen.After(heard) && r.first.Sub(heard) <= silentAfter
+	// A manager that is overloaded takes some exports of a sender, and refuses others.
+	beganEarlier := r.first.Before(heard) && !r.isRetryable
+	beganLater := r.first.Sub(heard) > silentAfter
+	return r.LastSeen.After(heard) && !beganEarlier && !beganLater
 }
 
 // Refused notes a refusal. It ignores those of the manager's own telemetry.
@@ -39,10 +48,14 @@ func (s *Service) Refused(r otlp.Refused) {
 			s.overflowed = time.Now()
 			dropOldest(s.refusals, func(r *refusal) time.Time { return r.LastSeen })
 		}
-		one = &refusal{from: r.Peer, first: time.Now()}
+		one = &refusal{from: r.Peer}
 		one.RefusedSender = api.RefusedSender{Address: id.address, UserAgent: id.userAgent, Signal: id.signal, Reason: id.reason}
 		s.refusals[id] = one
 	}
+	if time.Since(one.LastSeen) > runEndsAfter {
+		one.first = time.Now()
+	}
+	one.isRetryable = r.Retryable
 	one.Message, one.Count, one.LastSeen = clip(r.Message, maxMessage), one.Count+1, time.Now().UTC()
 }
 
@@ -63,7 +76,7 @@ func (s *Service) Refusals() []api.RefusedSender {
 // New processes can have new addresses, so one from any address counts if it has begun since then.
 func (s *Service) RefusalSince(g binnacle.Group, since time.Time) *api.RefusedSender {
 	for _, r := range s.Reporting() {
-		if r.Group == g && r.IsRefused {
+		if r.Group == g && r.Cause == CauseRefusal {
 			return r.Refusal
 		}
 	}
@@ -90,7 +103,7 @@ func (s *Service) RefusalOf(instance binnacle.NodeID) *api.RefusedSender {
 	if one == nil {
 		one = s.otherLocked(instance)
 	}
-	if one == nil {
+	if one == nil || one.isResumed { // Refusals from before the start are not known.
 		return nil
 	}
 	silentAfter := s.SilentAfter(instance)

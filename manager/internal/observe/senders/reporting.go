@@ -79,10 +79,11 @@ type Reporting struct {
 	Heard time.Time
 	// SilentAfter is how long after Heard the group is silent. Interval is the longest between two exports, or 0.
 	SilentAfter, Interval time.Duration
-	// Refusal is the latest export of metrics that the manager has refused since Heard, or nil. One from the
-	// address of a gateway is preferred, and sets IsRefused.
-	Refusal   *api.RefusedSender
-	IsRefused bool
+	// Cause says why no export has arrived since Heard.
+	Cause Cause
+	// Refusal is the latest export of metrics that the manager has refused since Heard, or nil. It can be
+	// that of any sender, unless Cause is CauseRefusal.
+	Refusal *api.RefusedSender
 }
 
 // sourceLocked finds or adds the source of a gateway.
@@ -183,7 +184,7 @@ func (s *Service) Reporting() []Reporting {
 func (s *Service) reportingLocked(group binnacle.Group, sources []*source) Reporting {
 	newest := slices.MaxFunc(sources, func(a, b *source) int { return a.heard.Compare(b.heard) })
 	r := Reporting{Group: group, Managed: newest.isManaged(), Heard: newest.heard, SilentAfter: minSilence}
-	var keys []addresses.Key
+	var gateways []gateway
 	for _, src := range sources {
 		for id, g := range src.Gateways {
 			if interval := s.o.Interval(id); interval != 0 { // Otherwise the stored time holds.
@@ -204,21 +205,11 @@ func (s *Service) reportingLocked(group binnacle.Group, sources []*source) Repor
 		for id, g := range src.Gateways {
 			r.Gateways = append(r.Gateways, id)
 			r.SilentAfter = max(r.SilentAfter, g.SilentAfter)
-			keys = append(keys, g.addressKey)
+			gateways = append(gateways, g)
 		}
 	}
 	slices.Sort(r.Gateways)
-	for _, refusal := range s.refusals {
-		if !refusesMetrics(refusal) || !refusal.LastSeen.After(r.Heard) || time.Since(refusal.LastSeen) > r.SilentAfter {
-			continue
-		}
-		hasAddress := func(k addresses.Key) bool { return s.o.Addresses.Has(k, refusal.from) }
-		isOwn := slices.ContainsFunc(keys, hasAddress) && refusal.explains(r.Heard, r.SilentAfter)
-		isBetter := r.Refusal == nil || (isOwn && !r.IsRefused) || (isOwn == r.IsRefused && refusal.LastSeen.After(r.Refusal.LastSeen))
-		if isBetter {
-			r.Refusal, r.IsRefused = new(refusal.RefusedSender), isOwn
-		}
-	}
+	r.Cause, r.Refusal = s.causeLocked(r, gateways)
 	return r
 }
 

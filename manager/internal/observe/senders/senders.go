@@ -51,6 +51,7 @@ type Options struct {
 // A Service keeps the lists and the declarations. It is safe for concurrent use.
 type Service struct {
 	o              Options
+	opened         time.Time
 	declaring      sync.Mutex                 // orders changes of declarations
 	declarations   *mirror.Map[declaration]   // by service
 	retiring       sync.Mutex                 // orders changes of expected
@@ -123,6 +124,7 @@ func (one *sender) isNative(id senderID) bool {
 // Open reads the declarations and the expected gateways. Run follows them.
 func Open(ctx context.Context, o Options) (s *Service, err error) {
 	s = &Service{o: o, nodes: map[senderID]*sender{}, others: map[senderID]*sender{}, refusals: map[refusalID]*refusal{}}
+	s.opened = time.Now().UTC()
 	s.sources = map[string]*source{}
 	s.services = map[gatewayService]*storedService{}
 	s.environments = map[string]*environments{}

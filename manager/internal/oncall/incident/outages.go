@@ -25,7 +25,7 @@ func (w *Watcher) Episodes(within timerange.Span) (list []outages.Episode) {
 		}
 		for i := range parts {
 			part := &parts[i]
-			if isRefused := r.IsUnreported() && part.Wording.Where != ""; isRefused {
+			if isOnlyRefused := r.IsUnreported() && part.RefusedSince().Equal(part.Since); isOnlyRefused {
 				continue
 			}
 			for _, g := range part.Groups {
@@ -38,6 +38,9 @@ func (w *Watcher) Episodes(within timerange.Span) (list []outages.Episode) {
 
 func outageEpisode(r, part *history.Record, g binnacle.Group) outages.Episode {
 	until := cmp.Or(part.Until, r.Until)
+	if r.IsUnreported() {
+		until = cmp.Or(part.RefusedSince(), until)
+	}
 	e := outages.Episode{Incident: part.Incident, Group: g, AtEndpoints: part.AtEndpoints}
 	e.Counts, e.Declared = part.CountsByKind(), r.Declared
 	e.ID, e.Key, e.Since, e.Until = r.ID, r.Key, r.Since, r.Until

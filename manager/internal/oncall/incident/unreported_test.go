@@ -21,6 +21,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/logs/events"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
@@ -259,6 +260,70 @@ func TestRefusedExportsAreToldAsThat(t *testing.T) {
 		s.run(time.Minute)
 		a.refused = true
 		s.want(80*time.Second, `critical No .*, because the manager refuses the exports: unauthenticated from 10.0.0.97; .*`)
+	})
+}
+
+// wantOutage checks the time in outage of all groups, to within two exports.
+func (s *site) wantOutage(want time.Duration) {
+	s.t.Helper()
+	var got time.Duration
+	for _, e := range s.watcher.Episodes(timerange.Span{Since: time.Now().Add(-time.Hour), Until: time.Now()}) {
+		for _, span := range e.Spans {
+			got += span.Until.Sub(span.Since)
+		}
+	}
+	if (got - want).Abs() > 20*time.Second {
+		s.t.Errorf("got %v in outage; want %v", got, want)
+	}
+}
+
+func (s *site) restart() {
+	s.stop()
+	s.start()
+}
+
+func TestDeadGatewayBesideARefusedSenderIsAnOutage(t *testing.T) {
+	const outage = `critical No .* since [^,]*: an outage of .*, or only of the telemetry; the manager refuses exports from 10.0.0.97 .*`
+	for _, group := range []binnacle.Group{"", "shop"} {
+		withSite(t, func(s *site) {
+			s.gateway("a", group, 10*time.Second)
+			s.gateway("a-neighbor", "", 7*time.Second).refused = true
+			s.run(time.Minute)
+			delete(s.exporters, "a")
+			s.want(3*time.Minute, outage)
+			s.wantOutage(3 * time.Minute)
+
+			s.restart()
+			s.want(3*time.Minute, outage)
+			s.wantOutage(6 * time.Minute)
+		})
+	}
+}
+
+func TestRefusedExportsAreNoOutage(t *testing.T) {
+	const refusal = `critical No .*, because the manager refuses the exports.*`
+	withSite(t, func(s *site) {
+		a := s.gateway("a", "", 10*time.Second)
+		s.run(time.Minute)
+		a.refused = true
+		s.want(3*time.Minute, refusal)
+		s.restart()
+		s.want(3*time.Minute, refusal)
+		s.wantOutage(0)
+	})
+}
+
+func TestARefusalKeepsTheOutageBeforeIt(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.gateway("a", "", 10*time.Second)
+		s.run(time.Minute)
+		clear(s.exporters)
+		s.run(3 * time.Minute)
+		a := s.gateway("a", "", 10*time.Second)
+		s.run(30 * time.Second)
+		a.refused = true
+		s.want(3*time.Minute, `critical No .*, because the manager refuses the exports.*`)
+		s.wantOutage(3*time.Minute + 10*time.Second)
 	})
 }
 

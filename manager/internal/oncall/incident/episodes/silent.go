@@ -127,10 +127,16 @@ func (m *maker) addSilent(g Gateways) {
 // describeSilent says which gateways of a group are silent, and what the manager knows of the reason.
 func (m *maker) describeSilent(e *episode, silent senders.Reporting) {
 	e.Gateways = silent.Gateways
+	refused := e.RefusedSince()
+	if silent.Cause == senders.CauseUnchanged && !refused.IsZero() {
+		return
+	}
+	e.Refused = time.Time{}
 	e.Wording = wording.Parts{Subject: silentSubject(m.Names, []binnacle.Group{silent.Group}), Present: "has reported", Past: "reported"}
 	e.Cause = outageOf(m.Names, silent.Gateways)
 	switch r := silent.Refusal; {
-	case silent.IsRefused:
+	case silent.Cause == senders.CauseRefusal:
+		e.Refused = cmp.Or(refused, e.Returned, e.Since) // An outage before its last return stays one.
 		e.Wording.Where = ", because the manager refuses the exports"
 		e.Cause = fmt.Sprintf("%s from %s; binnacle senders says what to change", strings.ReplaceAll(r.Reason, "_", " "), r.Address)
 	case r != nil:
@@ -208,7 +214,7 @@ func sumUpSilent(r *history.Record, names wording.Names) {
 	}
 
 	// The manager may know why the exports of one of them do not arrive.
-	lead := named[max(0, slices.IndexFunc(named, func(one history.Record) bool { return one.Wording.Where != "" }))]
+	lead := named[max(0, slices.IndexFunc(named, func(one history.Record) bool { return !one.RefusedSince().IsZero() }))]
 	r.Wording = lead.Wording
 	r.Cause = lead.Cause
 	r.Returns = 0
@@ -224,7 +230,7 @@ func sumUpSilent(r *history.Record, names wording.Names) {
 		r.Ending = cmp.Or(r.Ending, one.Ending)
 	}
 	r.Wording.Subject = silentSubject(names, groups)
-	if len(named) > 1 && lead.Wording.Where == "" {
+	if len(named) > 1 && lead.RefusedSince().IsZero() {
 		r.Cause = outageOf(names, gateways)
 	}
 	r.Wording.Advice = adviceOnSilence

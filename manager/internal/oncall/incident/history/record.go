@@ -44,6 +44,8 @@ type Record struct {
 	// SilentGroups has a record for each group, if it is about silent gateways. Only those have Gateways.
 	SilentGroups []Record          `json:"silent_groups,omitempty"`
 	Gateways     []binnacle.NodeID `json:"gateways,omitempty"`
+	// Refused is the time from which they are silent only because the manager refuses their exports; see RefusedSince.
+	Refused time.Time `json:"refused,omitzero"`
 	// Returned is when its cause last came back, or zero.
 	Returned time.Time `json:"returned,omitzero"`
 	// Pauses has the time before each return. Its share leaves them out.
@@ -67,6 +69,15 @@ func (r *Record) NotePause(p Pause) {
 	if len(r.Pauses) < maxPauses {
 		r.Pauses = append(slices.Clip(r.Pauses), p)
 	}
+}
+
+// RefusedSince returns the time from which the silence of a group is no outage, because the manager refuses its
+// exports. It is zero if the cause is unknown. Versions up to 0.9 have stored only the words.
+func (r *Record) RefusedSince() time.Time {
+	if r.Refused.IsZero() && r.Wording.Where != "" {
+		return r.Since
+	}
+	return r.Refused
 }
 
 // OfTraffic reports whether r is neither an alert nor another line of the summary.
