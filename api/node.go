@@ -18,6 +18,41 @@ const (
 	Left        NodeState = "left"
 )
 
+// NodePhase is the one word for what a node does. It is its NodeState, unless a further fact matters more.
+type NodePhase string
+
+// The phases of a node. The first five are its states.
+const (
+	NodePhaseAlive       NodePhase = "alive"
+	NodePhaseSuspect     NodePhase = "suspect"
+	NodePhaseUnreachable NodePhase = "unreachable"
+	NodePhaseDown        NodePhase = "down"
+	NodePhaseLeft        NodePhase = "left"
+	// NodePhaseUnavailable serves nothing, because it can run neither its revision nor a safe fallback.
+	NodePhaseUnavailable NodePhase = "unavailable"
+	// NodePhaseNotReady fails its health check until it runs a revision.
+	NodePhaseNotReady NodePhase = "not_ready"
+	// NodePhaseDrainPending has not yet confirmed an order to drain.
+	NodePhaseDrainPending NodePhase = "drain_pending"
+	// NodePhaseDraining has confirmed an order to drain.
+	NodePhaseDraining NodePhase = "draining"
+	// NodePhaseResuming is not ordered to drain, but has not yet reported that it takes traffic again.
+	NodePhaseResuming NodePhase = "resuming"
+	// NodePhaseUnknown takes no traffic, and has not told this manager why.
+	NodePhaseUnknown NodePhase = "unknown"
+)
+
+// NodeRuns says what a node serves its requests with.
+type NodeRuns string
+
+// What a node runs.
+const (
+	RunsRevision NodeRuns = "revision" // that of Ledger.Applied
+	RunsOwnFile  NodeRuns = "own_file"
+	RunsNothing  NodeRuns = "nothing"
+	RunsUnknown  NodeRuns = "unknown"
+)
+
 // Condition is a notable fact about a node, in addition to its state.
 type Condition struct {
 	// Kind is draining, flapping, gossip_conflict, identity_conflict, udp_blocked,
@@ -27,6 +62,8 @@ type Condition struct {
 	Kind  string    `json:"kind"`
 	Cause string    `json:"cause"`
 	Since time.Time `json:"since"`
+	// Implied is set if the node's Phase says it already, or is its cause.
+	Implied bool `json:"implied,omitempty"`
 }
 
 // The kinds of conditions.
@@ -101,6 +138,13 @@ type Node struct {
 	ShortLived bool `json:"short_lived,omitempty"`
 	// Service names the service and environment of an unmanaged gateway, such as "shop (staging)".
 	Service string `json:"service,omitempty"`
+	// Phase is the State, or unavailable, not_ready, drain_pending, draining, resuming or unknown.
+	// PhaseSince is missing if the start is not known.
+	Phase      NodePhase `json:"phase,omitempty"`
+	PhaseSince time.Time `json:"phase_since,omitzero"`
+	PhaseCause string    `json:"phase_cause,omitempty"`
+	// Runs is revision, own_file, nothing or unknown. An unmanaged gateway lacks it.
+	Runs NodeRuns `json:"runs,omitempty"`
 }
 
 // LeaseInfo shows a node's lease without its signature.

@@ -86,6 +86,7 @@ func (n *node) view(v Verdict) api.Node {
 		view.Conditions = append(view.Conditions, api.Condition{Kind: api.CondNotPolling, Since: v.Since,
 			Cause: "it gets no revisions or revocations; check its way to the manager's node port"})
 	}
+	n.setPhase(&view)
 	return view
 }
 

@@ -141,11 +141,15 @@ func newNodesShow(conn *connection) *cobra.Command {
 
 func printNode(w io.Writer, n api.Node) {
 	cause := ""
-	if n.StateCause != "" {
-		cause = ": " + n.StateCause
+	if n.PhaseCause != "" {
+		cause = ": " + n.PhaseCause
 	}
-	printf(w, "node\t%s\nid\t%s\ngroup\t%s\nstate\t%s for %s%s\naddress\t%s\nversion\t%s\nlast poll\t%s ago\n",
-		n.Name, n.ID, n.Group, n.State, since(n.StateSince), cause, n.Address, n.Version, since(n.LastPoll))
+	state := phaseOf(n)
+	if !n.PhaseSince.IsZero() {
+		state += " for " + since(n.PhaseSince)
+	}
+	printf(w, "node\t%s\nid\t%s\ngroup\t%s\nstate\t%s%s\naddress\t%s\nversion\t%s\nlast poll\t%s ago\n",
+		n.Name, n.ID, n.Group, state, cause, n.Address, n.Version, since(n.LastPoll))
 	if n.ShortLived {
 		fmt.Fprintln(w, "short-lived\tyes")
 	}
@@ -162,7 +166,9 @@ func printNode(w io.Writer, n api.Node) {
 		printf(w, "label\t%s=%s\n", k, n.Labels[k])
 	}
 	for _, c := range n.Conditions {
-		printf(w, "condition\t%s for %s: %s\n", c.Kind, since(c.Since), c.Cause)
+		if !c.Implied {
+			printf(w, "condition\t%s for %s: %s\n", c.Kind, since(c.Since), c.Cause)
+		}
 	}
 	if n.Lease != nil {
 		printf(w, "lease\t%s, until %s\n", leaseText(n.Lease), when(n.Lease.Expires))
@@ -203,6 +209,9 @@ func printNodes(w io.Writer, nodes []api.Node) {
 		if n.Ledger != nil {
 			desired, applied, good = n.Ledger.Desired, n.Ledger.Applied, n.Ledger.LastGood
 		}
+		if n.Runs == api.RunsNothing || n.Runs == api.RunsUnknown {
+			applied = nil
+		}
 		state := stateText(n)
 		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s", n.Name, n.ID, n.Group, state, leaseText(n.Lease), n.Address,
 			entry(desired), entry(applied), entry(good), rate(n.Activity), ratio(n.Activity), p99(n.Activity), total(n.Activity),
@@ -231,11 +240,13 @@ func stateText(n api.Node) string {
 	switch {
 	case !n.Managed:
 		return string(n.State) + " (unmanaged)"
-	case n.State == api.Left && slices.ContainsFunc(n.Conditions, func(c api.Condition) bool { return c.Kind == api.CondLeaseEnded }):
+	case phaseOf(n) == string(api.Left) && slices.ContainsFunc(n.Conditions, func(c api.Condition) bool { return c.Kind == api.CondLeaseEnded }):
 		return "left (lease ended)"
 	}
-	return string(n.State)
+	return phaseOf(n)
 }
+
+func phaseOf(n api.Node) string { return cmp.Or(string(n.Phase), string(n.State)) }
 
 // leaseText formats the state and the remaining time of a node's lease.
 func leaseText(l *api.LeaseInfo) string {

@@ -165,6 +165,7 @@ var (
 		"alive": green, "completed": green, "valid": green, "pass": green, "ready": green,
 		"suspect": yellow, "unreachable": yellow, "draining": yellow, "paused": yellow, "inconclusive": yellow, "warning": yellow,
 		"grace": yellow, "asking": yellow, "running": yellow, "queued": yellow,
+		"not_ready": yellow, "drain_pending": yellow, "resuming": yellow, "unknown": yellow, "unavailable": red,
 		"down": red, "failed": red, "fail": red, "expired": red, "degraded": red, "rolling_back": red, "drifted": red, "lease_ended": red,
 	}
 )
@@ -277,12 +278,11 @@ func entry(e *api.LedgerEntry) string {
 }
 
 func conditions(cs []api.Condition) string {
-	if len(cs) == 0 {
-		return ""
-	}
-	kinds := make([]string, len(cs))
-	for i, c := range cs {
-		kinds[i] = c.Kind
+	var kinds []string
+	for _, c := range cs {
+		if !c.Implied {
+			kinds = append(kinds, c.Kind)
+		}
 	}
 	return strings.Join(kinds, " ")
 }

@@ -126,6 +126,9 @@ func (v View) unmanaged(now time.Time, act map[binnacle.NodeID]*api.Activity) []
 		if now.Sub(s.LastSeen) > v.Senders.SilentAfter(s.ID) {
 			n.State, n.StateSince, n.StateCause = api.Down, s.LastSeen, "no telemetry since then"
 		}
+		n.Phase = api.NodePhase(n.State)
+		n.PhaseSince = n.StateSince
+		n.PhaseCause = n.StateCause
 		nodes = append(nodes, n)
 	}
 	return nodes
@@ -142,6 +145,7 @@ func (v View) complete(n *api.Node, act *api.Activity) {
 	if n.Conditions == nil {
 		n.Conditions = []api.Condition{}
 	}
+	membership.ApplyLedger(n)
 }
 
 // driftAfter is how long a node may take to confirm before it counts as drifted.
