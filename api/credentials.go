@@ -214,6 +214,16 @@ type ReviewDecision struct {
 	Decision string `json:"decision"`
 }
 
+// APIKeyState says whether nodes accept an API key.
+type APIKeyState string
+
+// The states of an API key. A revoked one stays so after its expiry.
+const (
+	APIKeyValid   APIKeyState = "valid"
+	APIKeyRevoked APIKeyState = "revoked"
+	APIKeyExpired APIKeyState = "expired"
+)
+
 // APIKey describes an API key without its value.
 type APIKey struct {
 	Name  string   `json:"name"`
@@ -224,11 +234,14 @@ type APIKey struct {
 	// Changed is when it was issued or revoked.
 	Changed time.Time `json:"changed,omitzero"`
 	Expires time.Time `json:"expires,omitzero"`
+	// State is valid, revoked or expired.
+	State APIKeyState `json:"state,omitempty"`
 }
 
 // APIKeys is the response of GET /v1/groups/{group}/api-keys.
 type APIKeys struct {
-	// Items are sorted by name. They include the keys in the group's current revision.
+	// Items are sorted by name. They include the keys in the group's current revision, and up to 1,000 that have
+	// expired within 30 days.
 	Items []APIKey `json:"items"`
 	// Coverage is that of the latest change of a key.
 	Coverage Coverage `json:"coverage"`

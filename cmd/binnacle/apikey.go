@@ -56,12 +56,12 @@ func newAPIKeyList(conn *connection, group *string) *cobra.Command {
 			printCoverage(w, "up to date", keys.Coverage)
 			fmt.Fprintln(w, "\nNAME\tROLES\tSOURCE\tSTATE\tSINCE\tEXPIRES")
 			for _, k := range keys.Items {
-				source, state := "file", "valid"
+				source, state := "file", cmp.Or(k.State, api.APIKeyValid)
 				if k.Issued {
 					source = "issued"
 				}
 				if k.Revoked {
-					state = "revoked"
+					state = api.APIKeyRevoked
 				}
 				printf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", k.Name, cmp.Or(strings.Join(k.Roles, ", "), dash), source, state, dateTime(k.Changed), dateTime(k.Expires))
 			}

@@ -21,6 +21,10 @@ const (
 	// keyPrefix lets people and secret scanners recognize an issued key.
 	keyPrefix = "bnk_"
 	maxRoles  = 16
+	// Expired keys are listed for expiredKeysFor, so that people find why a client is refused. Only the newest
+	// maxExpiredKeys are, so that short-lived keys cannot fill the list.
+	expiredKeysFor = 30 * 24 * time.Hour
+	maxExpiredKeys = 1000
 )
 
 // FileKeys holds the keys of a revision.
@@ -91,12 +95,12 @@ func (s *Lists) IssueKey(ctx context.Context, g binnacle.Group, k api.NewAPIKey,
 	}
 	c.Key.Signature = credentials.Sign(s.o.Key(), g, c)
 	change, err := s.change(ctx, g, func(l *list) ([]api.Credential, uint64, error) {
-		if slices.ContainsFunc(l.keys(g, file, now), func(have api.APIKey) bool { return have.Name == k.Name && !have.Revoked }) {
+		if slices.ContainsFunc(l.keys(g, file, now), func(have api.APIKey) bool { return have.Name == k.Name && have.State == api.APIKeyValid }) {
 			return nil, 0, httpkit.Fail(http.StatusConflict, "group %s already has a valid key named %q: choose another name, or revoke that key", g, k.Name)
 		}
 		return []api.Credential{c}, 0, nil
 	})
-	return api.CreatedAPIKey{APIKey: describe(c), Secret: secret}, change, err
+	return api.CreatedAPIKey{APIKey: describe(c, now), Secret: secret}, change, err
 }
 
 // SignKeys signs the issued keys again if the cluster key has changed. A new node that starts from
@@ -109,7 +113,7 @@ func (s *Lists) SignKeys(ctx context.Context) error {
 	for _, g := range groups {
 		if _, err := s.change(ctx, g, func(l *list) (signed []api.Credential, _ uint64, _ error) {
 			for _, e := range l.entries {
-				if e.Revoked || e.Key == nil || e.Key.Signature == nil {
+				if e.Revoked || e.Key == nil || e.Key.Signature == nil || credentials.Expired(e.Expires, time.Now()) {
 					continue
 				}
 				if signature := credentials.Sign(key, g, e.Credential); !bytes.Equal(signature, e.Key.Signature) {
@@ -184,8 +188,19 @@ func (l *list) revoking(g binnacle.Group, keys []api.Credential) (entries []api.
 	return entries, serial, nil
 }
 
-func describe(c api.Credential) api.APIKey {
+func stateOf(c api.Credential, now time.Time) api.APIKeyState {
+	switch {
+	case c.Revoked:
+		return api.APIKeyRevoked
+	case credentials.Expired(c.Expires, now):
+		return api.APIKeyExpired
+	}
+	return api.APIKeyValid
+}
+
+func describe(c api.Credential, now time.Time) api.APIKey {
 	k := api.APIKey{Name: c.Key.Name, Roles: append([]string{}, c.Key.Roles...), Issued: c.Key.Signature != nil, Revoked: c.Revoked}
+	k.State = stateOf(c, now)
 	if c.Changed != 0 {
 		k.Changed = time.UnixMilli(c.Changed).UTC()
 	}
@@ -195,20 +210,35 @@ func describe(c api.Credential) api.APIKey {
 	return k
 }
 
-// keys returns the unexpired keys of the list and of file, in no order.
+// expiredKeys returns the expired keys that are still listed.
+func (l *list) expiredKeys(now time.Time) (listed []*entry) {
+	for _, e := range l.entries {
+		hasJustExpired := credentials.Expired(e.Expires, now) && !credentials.Expired(e.Expires, now.Add(-expiredKeysFor))
+		if e.Kind == api.CredentialKey && hasJustExpired {
+			listed = append(listed, e)
+		}
+	}
+	slices.SortFunc(listed, func(a, b *entry) int { return cmp.Or(cmp.Compare(b.Expires, a.Expires), cmp.Compare(a.key, b.key)) })
+	return listed[:min(len(listed), maxExpiredKeys)]
+}
+
+// keys returns the keys of the list and of file, in no order.
 func (l *list) keys(g binnacle.Group, file FileKeys, now time.Time) []api.APIKey {
 	keys := []api.APIKey{}
 	for _, e := range l.entries {
 		if e.Kind == api.CredentialKey && counts(e.Credential, now) {
-			keys = append(keys, describe(e.Credential))
+			keys = append(keys, describe(e.Credential, now))
 		}
 	}
+	for _, e := range l.expiredKeys(now) {
+		keys = append(keys, describe(e.Credential, now))
+	}
 	for _, key := range file.Unresolved {
-		keys = append(keys, describe(api.Credential{Key: key}))
+		keys = append(keys, describe(api.Credential{Key: key}, now))
 	}
 	for digest, key := range file.ByDigest {
 		if c := (api.Credential{Kind: api.CredentialKey, Field: string(file.Scheme), Value: digest, Key: key}); l.entries[keyOf(g, c)] == nil {
-			keys = append(keys, describe(c))
+			keys = append(keys, describe(c, now))
 		}
 	}
 	return keys

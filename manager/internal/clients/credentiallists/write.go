@@ -163,7 +163,8 @@ func (s *Lists) await(ctx context.Context, g binnacle.Group, serial uint64) erro
 	}
 }
 
-// sweep deletes the entries whose retention is over. Nodes do the same by themselves.
+// sweep deletes the entries whose retention is over, apart from the keys that are listed as expired.
+// Nodes delete all of them by themselves.
 func (s *Lists) sweep(ctx context.Context) error {
 	now := time.Now()
 	if s.o.Aged != nil {
@@ -173,8 +174,12 @@ func (s *Lists) sweep(ctx context.Context) error {
 	var expired []*entry
 	s.mu.RLock()
 	for _, l := range s.groups {
+		isListed := map[*entry]bool{}
+		for _, e := range l.expiredKeys(now) {
+			isListed[e] = true
+		}
 		for _, e := range l.entries {
-			if credentials.Outlived(e.Credential, cutoff) {
+			if credentials.Outlived(e.Credential, cutoff) && !isListed[e] {
 				expired = append(expired, e)
 			}
 		}
