@@ -75,6 +75,25 @@ func (s RolloutState) Ended() bool {
 	return false
 }
 
+// RolloutPhase is the one word for where a rollout stands. It is its RolloutState, unless a further fact matters more.
+type RolloutPhase string
+
+// The phases of a rollout. All but the last two are its states.
+const (
+	RolloutPhaseQueued      RolloutPhase = "queued"
+	RolloutPhaseRunning     RolloutPhase = "running"
+	RolloutPhasePaused      RolloutPhase = "paused"
+	RolloutPhaseRollingBack RolloutPhase = "rolling_back"
+	RolloutPhaseCompleted   RolloutPhase = "completed"
+	RolloutPhaseFailed      RolloutPhase = "failed"
+	RolloutPhaseAborted     RolloutPhase = "aborted"
+	RolloutPhaseSuperseded  RolloutPhase = "superseded"
+	// RolloutPhaseAsking is running, but its gate lacks evidence. It holds until more comes, or a person decides.
+	RolloutPhaseAsking RolloutPhase = "asking"
+	// RolloutPhaseAverted was stopped by its gate, and all nodes that had its revision have left it.
+	RolloutPhaseAverted RolloutPhase = "averted"
+)
+
 // Rollout brings a group from one revision to another, or restarts its nodes one
 // after the other (strategy "restart").
 type Rollout struct {
@@ -119,6 +138,8 @@ type Rollout struct {
 	LeftOut []LeftOutDraft `json:"left_out,omitempty"`
 	// Report compares before and after; it is written when a rollout ends.
 	Report *RolloutReport `json:"report,omitempty"`
+	// Phase is the State, or asking or averted. It is not stored.
+	Phase RolloutPhase `json:"phase,omitempty"`
 }
 
 // GateFailed begins the Reason of a rollout that its gate has stopped.
@@ -141,6 +162,24 @@ const (
 	StepFailed StepState = "failed"
 )
 
+// StepPhase is the StepState of a step, unless its rollout has ended before it.
+type StepPhase string
+
+// The phases of a step. All but the last three are its states.
+const (
+	StepPhaseWaiting StepPhase = "waiting"
+	StepPhaseRolling StepPhase = "rolling"
+	StepPhaseBaking  StepPhase = "baking"
+	StepPhaseAsking  StepPhase = "asking"
+	StepPhasePassed  StepPhase = "passed"
+	StepPhaseFailed  StepPhase = "failed"
+	// StepPhaseSkipped never began.
+	StepPhaseSkipped StepPhase = "skipped"
+	// StepPhaseAborted and StepPhaseSuperseded were under way when their rollout ended so.
+	StepPhaseAborted    StepPhase = "aborted"
+	StepPhaseSuperseded StepPhase = "superseded"
+)
+
 // RolloutStep is one step with what came of it.
 type RolloutStep struct {
 	NewStep
@@ -154,6 +193,8 @@ type RolloutStep struct {
 	Verdict *Verdict `json:"verdict,omitempty"`
 	// PromotedBy names who let the step pass without its gate.
 	PromotedBy string `json:"promoted_by,omitempty"`
+	// Phase is the State, or skipped, aborted or superseded. State stays as the end of the rollout has found it.
+	Phase StepPhase `json:"phase,omitempty"`
 }
 
 // VerdictResult is the outcome of a gate.

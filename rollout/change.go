@@ -21,6 +21,8 @@ type change struct {
 	done    []func(version int64) // run once the writes are durable
 	undo    []func()              // run if the change fails
 	events  []api.Event           // recorded once the writes are durable
+	// rollbacks are announced once the writes are durable.
+	rollbacks []AutomaticRollback
 	// desired is the record that setGroup wrote, or nil.
 	desired *desiredRecord
 	// bookkeeping marks a change that gives no rollout a reason to advance.
@@ -34,6 +36,11 @@ func (c *change) record(kind string, r api.Rollout, actor, message string) {
 		From binnacle.Revision `json:"from"`
 		To   binnacle.Revision `json:"to"`
 	}{r.ID, r.From, r.To})})
+}
+
+// noteRollback queues the news that a failed rollout has returned its group to a revision.
+func (c *change) noteRollback(r *rollout, to binnacle.Revision, cause string) {
+	c.rollbacks = append(c.rollbacks, AutomaticRollback{Group: r.rec.Group, Rollout: r.rec.ID, From: r.rec.To, To: to, Cause: c.withNamesLocked(cause)})
 }
 
 // put writes a record if its stored version still equals was (0 for a new record).
@@ -88,7 +95,7 @@ func (c *change) editRollout(r *rollout, edit func(*rolloutRecord)) api.Rollout 
 			c.rollouts = append(c.rollouts, r)
 		}
 	})
-	return rec.clone().Rollout
+	return rec.view()
 }
 
 // dropRollouts removes old rollouts to make room for a new one.

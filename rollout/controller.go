@@ -99,7 +99,7 @@ func (ct *controller) submit(ctx context.Context, rec rolloutRecord, queue bool)
 		running := c.activeLocked(g)
 		if running != nil && running.rec.State != api.RolloutRollingBack && running.rec.Strategy == rec.Strategy &&
 			(running.rec.To == rec.To || rec.Strategy == StrategyRestart) && slices.Equal(running.rec.Expect, rec.Expect) {
-			out = running.rec.clone().Rollout
+			out = running.rec.view()
 			return nil
 		}
 		r := c.newRolloutLocked(rec)

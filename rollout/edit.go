@@ -240,7 +240,7 @@ func (ed *editor) gather(c *change, asked rolloutRecord, to binnacle.Revision) *
 	case last == nil && desired == to:
 		return nil
 	case last != nil && last.rec.To == to && last.rec.State != api.RolloutRollingBack:
-		return new(last.rec.clone().Rollout)
+		return new(last.rec.view())
 	}
 	isNew := len(queue) == 0 || last.rec.GathersUntil.IsZero()
 	if isNew {

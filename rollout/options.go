@@ -65,6 +65,15 @@ type Telemetry = measure.Telemetry
 // Sources is an optional interface of a Telemetry that spans several stores.
 type Sources = measure.Sources
 
+// An AutomaticRollback returns a group to an earlier revision, because a rollout has failed.
+type AutomaticRollback struct {
+	Group   binnacle.Group
+	Rollout string
+	// From is the revision that has failed. To is 0 for the nodes' own files.
+	From, To binnacle.Revision
+	Cause    string
+}
+
 // Options configure a Service. Store, Events, Cluster, Key and Nodes are required.
 type Options struct {
 	Store   *state.Store
@@ -93,6 +102,9 @@ type Options struct {
 	// Credentials returns the position of a group's credential list, for plans. It may be
 	// nil, and must not call the Service.
 	Credentials func(binnacle.Group) api.CredentialPosition
+	// RolledBack is told when a group has been rolled back without anybody's order. It may be nil, and must not
+	// call the Service.
+	RolledBack func(AutomaticRollback)
 	// KeepRevisions is the length of each group's history; 0 means 200. Revisions that are
 	// desired, or that a kept rollout refers to, are never dropped.
 	KeepRevisions int

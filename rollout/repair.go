@@ -248,6 +248,7 @@ func (c *change) dropGivenUp(g binnacle.Group, alive []binnacle.NodeID, at time.
 		(!kept && (before || len(gave) > 0) || len(gave) > 0 && at.Sub(r.rec.Ended) < probationPeriod):
 		c.setGroup(g, instead, stepsRecord{})
 		reason += "; " + r.exposure.describe(instead.Number)
+		c.noteRollback(r, instead.Number, reason)
 	case len(gave) > 0:
 		for _, id := range gave {
 			c.pinToFallback(id, grp, instead)

@@ -82,7 +82,7 @@ func (s *Service) RollbackFrom(ctx context.Context, g binnacle.Group, from binna
 	plan, err := s.db.planRollbackLocked(g, from, hasNodes)
 	var followed api.Rollout
 	if plan.Follows != "" {
-		followed = s.db.rolloutLocked(plan.Follows).rec.clone().Rollout
+		followed = s.db.rolloutLocked(plan.Follows).rec.view()
 	}
 	s.db.mu.Unlock()
 	switch {
@@ -213,7 +213,7 @@ func (s *Service) Rollouts(ctx context.Context) ([]api.Rollout, error) {
 	defer s.db.mu.Unlock()
 	out := make([]api.Rollout, 0, len(s.db.rollouts))
 	for _, r := range s.db.rollouts {
-		out = append(out, r.rec.clone().Rollout)
+		out = append(out, r.rec.view())
 	}
 	return out, nil
 }
@@ -225,7 +225,7 @@ func (s *Service) Running() []api.Rollout {
 	out := []api.Rollout{}
 	for _, r := range s.db.rollouts {
 		if !r.rec.State.Ended() {
-			out = append(out, r.rec.clone().Rollout)
+			out = append(out, r.rec.view())
 		}
 	}
 	return out
@@ -242,7 +242,7 @@ func (s *Service) Rollout(ctx context.Context, id string) (api.Rollout, error) {
 		defer s.db.mu.Unlock()
 		return api.Rollout{}, s.db.noRolloutLocked(id)
 	}
-	ro := s.db.withLeftOutLocked(r.rec.clone().Rollout)
+	ro := s.db.withLeftOutLocked(r.rec.view())
 	s.db.mu.Unlock()
 	s.differ.nameLockouts(ctx, &ro)
 	return ro, nil

@@ -28,6 +28,8 @@ type store struct {
 	events   *events.Log
 	log      *slog.Logger
 	kick     chan struct{} // a rollout may be able to advance
+	// rolledBack may be nil.
+	rolledBack func(AutomaticRollback)
 
 	// writeMu serializes writes and guards what follows. It is locked before mu. It is
 	// held during I/O, so ordinary polls and reports do not use it.
@@ -49,6 +51,8 @@ func newStore(o Options, log *slog.Logger) *store {
 		events:   o.Events,
 		log:      log,
 		kick:     make(chan struct{}, 1),
+
+		rolledBack: o.RolledBack,
 	}
 }
 
@@ -92,6 +96,11 @@ func (db *store) commit(ctx context.Context, what string, prepare func(*change) 
 	db.own = append(db.own, version)
 	if !c.bookkeeping {
 		db.wakeRun()
+	}
+	if db.rolledBack != nil {
+		for _, r := range c.rollbacks {
+			db.rolledBack(r)
+		}
 	}
 	for _, e := range c.events {
 		db.recordEvent(ctx, e)

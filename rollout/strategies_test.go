@@ -79,9 +79,9 @@ func (f *fakeTelemetry) QueryRange(context.Context, string, time.Time, time.Time
 var shortSteps = []api.NewStep{{Nodes: 1, Bake: 20}, {Percent: 100, Bake: 20}}
 
 // stepped is a bench whose group of five runs revision 1 and has a revision 2.
-func stepped(t *testing.T, s *state.Store) (*bench, *fakeTelemetry, func()) {
+func stepped(t *testing.T, s *state.Store, change ...func(*rollout.Options)) (*bench, *fakeTelemetry, func()) {
 	tel := newFakeTelemetry()
-	b := open(t, s, nil, func(o *rollout.Options) { o.Telemetry = tel })
+	b := open(t, s, nil, append(change, func(o *rollout.Options) { o.Telemetry = tel })...)
 	b.fleet.set(def, five...)
 	stop := b.run(t)
 	b.push(t, def, 1)

@@ -161,6 +161,7 @@ func (s *allStrategy) advance(ctx context.Context, r *rollout, at time.Time) err
 			} else {
 				c.setGroup(r.rec.Group, back, stepsRecord{})
 				d.Reason += "; " + r.exposure.describe(back.Number)
+				c.noteRollback(r, back.Number, d.Reason)
 			}
 		}
 		out := c.editRollout(r, func(rec *rolloutRecord) {

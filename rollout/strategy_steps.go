@@ -460,6 +460,7 @@ func (s *stepsStrategy) rollBack(c *change, r *rollout, reason string, at time.T
 		reason += "; " + r.exposure.describe(desired.Number)
 	}
 	c.setGroup(r.rec.Group, desired, s.stillAheadLocked(r))
+	c.noteRollback(r, desired.Number, reason)
 	out := c.editRollout(r, func(rec *rolloutRecord) {
 		rec.Steps[rec.Step].State, rec.Steps[rec.Step].Ended = api.StepFailed, at
 		rec.State, rec.Gate, rec.Baseline, rec.Reason = api.RolloutRollingBack, nil, nil, reason

@@ -205,11 +205,12 @@ func printRollout(w io.Writer, ro api.Rollout, names nodeNames) {
 func printSteps(w io.Writer, ro api.Rollout, names nodeNames) {
 	fmt.Fprintln(w, "STEP\tREACHES\tWATCHED\tSTATE\tNODES ADDED")
 	for i, s := range ro.Steps {
-		state := string(s.State)
+		phase := cmp.Or(s.Phase, api.StepPhase(s.State))
+		state := string(phase)
 		switch v := s.Verdict; {
 		case s.PromotedBy != "":
 			state += " by " + s.PromotedBy
-		case v != nil && (s.State == api.StepBaking || s.State == api.StepAsking):
+		case v != nil && (phase == api.StepPhaseBaking || phase == api.StepPhaseAsking):
 			state += ", gate " + string(v.Result)
 		}
 		printf(w, "%d\t%s\t%s\t%s\t%s\n", i+1, stepSize(s.NewStep), exact(time.Duration(s.Bake*float64(time.Second))), state, names.list(s.Added))

@@ -37,7 +37,7 @@ func TestWriteMetrics(t *testing.T) {
 		Rollouts: []api.Rollout{
 			{ID: "1", Group: "a", State: api.RolloutFailed, Ended: now},
 			{ID: "2", Group: "b", State: api.RolloutFailed, Ended: now},
-			{ID: "3", Group: "b", State: api.RolloutRunning, Steps: []api.RolloutStep{{State: api.StepAsking}}},
+			{ID: "3", Group: "b", State: api.RolloutRunning, Phase: api.RolloutPhaseAsking, Steps: []api.RolloutStep{{State: api.StepAsking}}},
 			{ID: "4", Group: "a", State: api.RolloutAborted, Ended: now}, // it waited for 1
 		},
 	})

@@ -131,7 +131,7 @@ func TestTroubles(t *testing.T) {
 		{"its silence is older than the manager", Seen{Started: now, Nodes: []api.Node{node("a", unmanaged, in(api.Down, "no telemetry since then", time.Minute))}},
 			"info: a is unmanaged and has not reported since the manager started"},
 		{"a rollout under way", Seen{Rollouts: []api.Rollout{{ID: "r1", Group: "eu", To: 2, State: api.RolloutRunning, Confirmed: []binnacle.NodeID{"a"}, Pending: []binnacle.NodeID{"b", "c"}}}}, "info: Rollout of revision 2 to eu is running: 1 of 3 nodes confirmed"},
-		{"one that asks", Seen{Rollouts: []api.Rollout{{ID: "r1", Group: "eu", To: 2, State: api.RolloutRunning, Steps: []api.RolloutStep{{State: api.StepAsking, Verdict: &api.Verdict{Reason: "too few requests"}}, {}}}}}, "warning: Rollout of revision 2 to eu is on hold at step 1 of 2 and needs your decision: too few requests"},
+		{"one that asks", Seen{Rollouts: []api.Rollout{{ID: "r1", Group: "eu", To: 2, State: api.RolloutRunning, Phase: api.RolloutPhaseAsking, Steps: []api.RolloutStep{{State: api.StepAsking, Verdict: &api.Verdict{Reason: "too few requests"}}, {}}}}}, "warning: Rollout of revision 2 to eu is on hold at step 1 of 2 and needs your decision: too few requests"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			if _, list := say(tt.seen); strings.Join(list, "; ") != tt.want {

@@ -289,25 +289,12 @@ var underWay = map[api.RolloutState]string{
 	api.RolloutQueued: "is queued", api.RolloutRunning: "is running", api.RolloutPaused: "is paused", api.RolloutRollingBack: "failed and is rolling back",
 }
 
-// asks reports whether a rollout's gate lacks evidence. It then holds until more comes,
-// or a person decides.
-func asks(r *api.Rollout) bool {
-	return r.State == api.RolloutRunning && r.Step < len(r.Steps) && r.Steps[r.Step].State == api.StepAsking
-}
-
-// isAverted reports whether a gate has stopped a rollout, and all nodes that had its revision have left it.
-func isAverted(r *api.Rollout) bool {
-	stays := func(id binnacle.NodeID) bool { return !slices.Contains(r.Returned, id) }
-	isStopped := r.State == api.RolloutFailed && strings.HasPrefix(r.Reason, api.GateFailed)
-	return isStopped && len(r.Returned) > 0 && !slices.ContainsFunc(r.Confirmed, stays)
-}
-
 func rolloutLine(r *api.Rollout, incidents []api.Incident) line {
 	l := line{Trouble: rolloutTrouble(r, incidents)}
 	switch {
 	case r.State == api.RolloutFailed || r.State == api.RolloutRollingBack:
 		l.gauge = ofGroup(gaugeFailed, r.Group)
-	case asks(r):
+	case r.Phase == api.RolloutPhaseAsking:
 		l.gauge = ofGroup(gaugeAsking, r.Group)
 	}
 	return l
@@ -328,7 +315,8 @@ func rolloutTrouble(r *api.Rollout, incidents []api.Incident) api.Trouble {
 	}
 	if r.State.Ended() {
 		t.Severity, t.Text, t.Since = api.Critical, "failed"+reason, r.Ended
-		if t.Averted = isAverted(r); t.Averted {
+		t.Averted = r.Phase == api.RolloutPhaseAverted
+		if t.Averted {
 			t.Text = "was stopped and rolled back, because its gate found harm: " + strings.TrimPrefix(reason, ": "+api.GateFailed)
 		}
 		return t
@@ -336,19 +324,19 @@ func rolloutTrouble(r *api.Rollout, incidents []api.Incident) api.Trouble {
 	step := ""
 	if r.Step < len(r.Steps) {
 		step = fmt.Sprintf("step %d of %d", r.Step+1, len(r.Steps))
-		if at := r.Steps[r.Step]; asks(r) && at.Verdict != nil {
+		if at := r.Steps[r.Step]; r.Phase == api.RolloutPhaseAsking && at.Verdict != nil {
 			reason = ": " + at.Verdict.Reason
 		}
 	}
 	switch {
 	case r.State == api.RolloutRollingBack:
 		t.Severity = api.Critical
-	case len(r.Refused) > 0 || asks(r) || r.State == api.RolloutPaused:
+	case len(r.Refused) > 0 || r.Phase == api.RolloutPhaseAsking || r.State == api.RolloutPaused:
 		t.Severity = api.Warning
 	default:
 		t.Severity = api.Info
 	}
-	if asks(r) {
+	if r.Phase == api.RolloutPhaseAsking {
 		t.Text = "is on hold at " + step + " and needs your decision" + reason
 		return t
 	}
