@@ -2,6 +2,8 @@ package api
 
 import (
 	"context"
+	"fmt"
+	"net/http"
 	"net/url"
 	"time"
 
@@ -51,6 +53,32 @@ type Deploy struct {
 	Seen *DeploySeen `json:"seen,omitempty"`
 	// DisplayName is what people call the service of its group, such as "shop (staging)".
 	DisplayName string `json:"display_name,omitempty"`
+	// Aftermath is set if it has failed, unless for a crash loop. It never changes the verdict.
+	Aftermath *DeployAftermath `json:"aftermath,omitempty"`
+}
+
+// AftermathState says whether a failed deploy still needs attention, or why not.
+type AftermathState string
+
+// The states after a failed deploy.
+const (
+	// AftermathBad needs attention for as long as a gateway runs it.
+	AftermathBad AftermathState = "bad"
+	// AftermathRecovered serves requests again at all endpoints for which it has failed.
+	AftermathRecovered AftermathState = "recovered"
+	AftermathDismissed AftermathState = "dismissed"
+	// AftermathAccepted has only removed or restricted endpoints, more than a day ago.
+	AftermathAccepted AftermathState = "accepted"
+	// AftermathSuperseded was followed by another deploy of its group.
+	AftermathSuperseded AftermathState = "superseded"
+)
+
+// DeployAftermath is what has become of a failed deploy.
+type DeployAftermath struct {
+	State AftermathState `json:"state"`
+	Since time.Time      `json:"since"`
+	// Text says it in a sentence.
+	Text string `json:"text"`
 }
 
 // DeployFollowUp is the judgment that goes on after endpoints have vanished or begun to reject requests. A job
@@ -138,4 +166,9 @@ func (c *Client) Deploys(ctx context.Context, since, until time.Time) ([]Deploy,
 		}
 	}
 	return items[Deploy](ctx, c, "/v1/deploys?"+q.Encode())
+}
+
+// DismissDeploy calls POST /v1/deploys/{id}/dismiss, which ends the warning about a failed deploy.
+func (c *Client) DismissDeploy(ctx context.Context, id uint64) (Deploy, error) {
+	return call[Deploy](ctx, c, http.MethodPost, fmt.Sprintf("/v1/deploys/%d/dismiss", id), nil)
 }

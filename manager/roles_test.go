@@ -82,6 +82,8 @@ var oneGroup = map[string]bool{
 	"POST /v1/incidents/{id}/notes": true, // on the incidents of its group
 	"POST /v1/incidents/{id}/usual": true, // on the incidents of its group
 
+	"POST /v1/deploys/{id}/dismiss": false, // unless the deploy is of its group
+
 	"GET /v1/groups":           true, // it gets its own
 	"GET /v1/rollouts":         true, // likewise
 	"POST /v1/login-codes":     true,

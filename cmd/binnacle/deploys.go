@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 
 	"github.com/spf13/cobra"
 
@@ -32,8 +33,28 @@ func newDeploys(conn *connection) *cobra.Command {
 	}
 	within.register(cmd.Flags(), "")
 	selected.register(cmd.Flags())
-	cmd.AddCommand(newDeploysCheck(conn), newDeploysWait(conn))
+	cmd.AddCommand(newDeploysCheck(conn), newDeploysWait(conn), newDeploysDismiss(conn))
 	return conn.watchable(cmd)
+}
+
+func newDeploysDismiss(conn *connection) *cobra.Command {
+	return &cobra.Command{
+		Use: "dismiss NUMBER", Short: "End the warning about a failed deploy; its verdict stays", Args: exactArgs(1),
+		Long: `A failed deploy marks its service as "bad deploy" until its failed endpoints serve requests again, or another
+deploy follows. Dismiss ends that at once. NUMBER is the ID that "binnacle deploys" lists.`,
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
+			id, err := strconv.ParseUint(args[0], 10, 64)
+			if err != nil {
+				return usageError{fmt.Errorf("%q is not the ID of a deploy; `binnacle deploys` lists them", args[0])}
+			}
+			d, err := c.DismissDeploy(ctx, id)
+			if err != nil {
+				return err
+			}
+			aftermath := cmp.Or(d.Aftermath, new(api.DeployAftermath))
+			return conn.done(cmd, d, "Deploy %d of %s keeps its verdict. %s\n", d.ID, d.DisplayName, aftermath.Text)
+		}),
+	}
 }
 
 func printDeploys(w io.Writer, list []api.Deploy) {
@@ -41,10 +62,14 @@ func printDeploys(w io.Writer, list []api.Deploy) {
 		fmt.Fprintln(w, "No deploy of an unmanaged gateway has been seen.")
 		return
 	}
-	fmt.Fprintln(w, "STARTED\tSERVICE\tGROUP\tCHANGE\tVERDICT\tREASON\tNAME")
+	fmt.Fprintln(w, "STARTED\tSERVICE\tGROUP\tCHANGE\tVERDICT\tREASON\tNAME\tID\tAFTERMATH")
 	for _, d := range list {
-		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", clock(d.Started), d.Service, cmp.Or(string(d.Group), dash), changeOfDeploy(d),
-			cmp.Or(string(d.Result), "pending"), cmp.Or(reasonOfDeploy(d), dash), cmp.Or(d.DisplayName, d.Service))
+		aftermath := dash
+		if d.Aftermath != nil {
+			aftermath = string(d.Aftermath.State)
+		}
+		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%d\t%s\n", clock(d.Started), d.Service, cmp.Or(string(d.Group), dash), changeOfDeploy(d),
+			cmp.Or(string(d.Result), "pending"), cmp.Or(reasonOfDeploy(d), dash), cmp.Or(d.DisplayName, d.Service), d.ID, aftermath)
 	}
 }
 

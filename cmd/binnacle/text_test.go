@@ -146,7 +146,7 @@ func TestTextStaysText(t *testing.T) {
 		t.Fatal(err)
 	}
 	// What stands for the arguments in a command's line of use.
-	arguments := map[string]string{"FILE": file, "REVISION": "1", "FROM": "1", "TO": "1", "PROMQL": "up", "METHOD": "GET", "PATH": "/v1/events", "MATCHER...": "a=b"}
+	arguments := map[string]string{"FILE": file, "NUMBER": "1", "REVISION": "1", "FROM": "1", "TO": "1", "PROMQL": "up", "METHOD": "GET", "PATH": "/v1/events", "MATCHER...": "a=b"}
 	flags := map[string][]string{
 		"binnacle top": {"-n", "1"}, "binnacle config show": {"1"}, "binnacle license simulate": {"--expire-in", "1h"},
 		"binnacle config push": {"--yes", "--rollout=all"}, "binnacle rollout start": {"--yes"},

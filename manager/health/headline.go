@@ -12,10 +12,10 @@ import (
 )
 
 // Services says how each service is doing, the worst first. A service is a group that has gateways.
-// lastMinute is the traffic by group, or nil if it could not be read. deploys are the events of deploys, the newest last.
+// lastMinute is the traffic by group, or nil if it could not be read. deploys has the last deploy of each group.
 //
 // A manager that is cut off from its group cannot know, and returns none. Its summary then begins by saying so.
-func Services(s *Seen, troubles []api.Trouble, lastMinute *api.TrafficList, deploys []api.Event) []api.ServiceHeadline {
+func Services(s *Seen, troubles []api.Trouble, lastMinute *api.TrafficList, deploys []api.Deploy) []api.ServiceHeadline {
 	if !s.CutOff.IsZero() {
 		return []api.ServiceHeadline{}
 	}

@@ -1,7 +1,6 @@
 package health
 
 import (
-	"encoding/json"
 	"slices"
 	"strings"
 	"testing"
@@ -11,7 +10,6 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
-	"github.com/binnacle-project/binnacle/internal/logs/events"
 )
 
 func sentence(phrases []api.Phrase) string {
@@ -38,7 +36,7 @@ func minuteOf(requests, errors, passedOn uint64) *api.TrafficList {
 	}}}
 }
 
-func servicesOf(s Seen, minute *api.TrafficList, deploys ...api.Event) []api.ServiceHeadline {
+func servicesOf(s Seen, minute *api.TrafficList, deploys ...api.Deploy) []api.ServiceHeadline {
 	s.Now = now
 	s.License.State = "valid"
 	s.NameOf = services.Directory{{Service: "shop"}}.NameOf
@@ -120,12 +118,8 @@ func TestHeadlineOfTheTraffic(t *testing.T) {
 }
 
 func TestHeadlineOfTheGateways(t *testing.T) {
-	deploy := func(kind string, group binnacle.Group) api.Event {
-		data, err := json.Marshal(api.Deploy{Version: "1.4.0", PreviousVersion: "1.3.0", Started: now.Add(-time.Hour)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return api.Event{Kind: kind, Group: group, Data: data}
+	deploy := func(result api.VerdictResult, group binnacle.Group) api.Deploy {
+		return api.Deploy{Group: group, Version: "1.4.0", PreviousVersion: "1.3.0", Started: now.Add(-time.Hour), Result: result}
 	}
 	receivers := func(list ...api.AlertReceiver) api.Alerts { return api.Alerts{Receivers: list} }
 	shop := []api.Node{node("a", ofShop), node("b", ofShop), node("gone", ofShop, in(api.Down, "", time.Hour))}
@@ -133,17 +127,17 @@ func TestHeadlineOfTheGateways(t *testing.T) {
 
 	for name, tt := range map[string]struct {
 		seen    Seen
-		deploys []api.Event
+		deploys []api.Deploy
 		want    string
 	}{
 		"a stock team": {
 			Seen{Nodes: shop, Alerts: receivers(api.AlertReceiver{Name: "slack-1"}, api.AlertReceiver{Name: "slack-2"})},
-			[]api.Event{deploy(events.DeployStarted, ""), deploy(events.DeployPassed, ""), deploy(events.DeployFailed, "other")},
+			[]api.Deploy{deploy(api.VerdictFail, "other"), deploy(api.VerdictPass, "")},
 			"2 gateways serve version 1.4.0; the last deploy (01:50) passed; alerts go to Slack.",
 		},
 		"a receiver of other groups": {
 			Seen{Nodes: shop, Alerts: receivers(api.AlertReceiver{Name: "slack-1", Groups: "eu"})},
-			[]api.Event{deploy(events.DeployStarted, "")},
+			[]api.Deploy{deploy("", "")},
 			"2 gateways serve version 1.4.0; the last deploy (01:50) is being checked; nobody is alerted, because each receiver is limited to other services.",
 		},
 		"a receiver that fails": {

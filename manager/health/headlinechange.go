@@ -2,12 +2,10 @@ package health
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"slices"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/logs/events"
 )
 
 // badDeployKey marks the trouble of a service that runs a failed deploy. It is in no list of troubles, because
@@ -15,7 +13,7 @@ import (
 const badDeployKey = "bad-deploy"
 
 // addLastChange notes the newest rollout or deploy of the service.
-func (s *service) addLastChange(deploys []api.Event) {
+func (s *service) addLastChange(deploys []api.Deploy) {
 	for _, r := range slices.Backward(s.seen.Rollouts) {
 		if r.Group == s.group {
 			s.lastChange = rolloutChange(&r)
@@ -41,67 +39,44 @@ var rolloutOutcomes = map[api.RolloutState]string{
 
 func rolloutChange(r *api.Rollout) *api.ServiceChange {
 	c := &api.ServiceChange{Kind: "rollout", Started: r.Started, Outcome: rolloutOutcomes[r.State], Link: link("rollouts", r.ID)}
-	if isAverted(r) {
+	if r.Phase == api.RolloutPhaseAverted {
 		c.Outcome = "was stopped and rolled back"
 	}
 	return c
 }
 
-var deployOutcomes = map[string]string{
-	events.DeployPassed:       "passed",
-	events.DeployFailed:       "failed",
-	events.DeployUpdated:      "failed",
-	events.DeployInconclusive: "was inconclusive",
+var deployOutcomes = map[api.VerdictResult]string{
+	api.VerdictPass:         "passed",
+	api.VerdictFail:         "failed",
+	api.VerdictInconclusive: "was inconclusive",
 }
 
-// deployChange describes the deploy of the service that started last. It returns nil if there is none.
-func (s *service) deployChange(deploys []api.Event) *api.ServiceChange {
-	e, d := s.lastDeploy(deploys)
-	if e == nil {
+var aftermathOutcomes = map[api.AftermathState]string{
+	api.AftermathRecovered: "failed, and has recovered",
+	api.AftermathDismissed: "failed, and was dismissed",
+}
+
+// deployChange describes the last deploy of the service. It returns nil if there is none.
+func (s *service) deployChange(deploys []api.Deploy) *api.ServiceChange {
+	i := slices.IndexFunc(deploys, func(d api.Deploy) bool { return d.Group == s.group })
+	if i < 0 {
 		return nil
 	}
-	id := cmp.Or(d.ID, e.ID) // The event that marks a deploy gives it its ID.
+	d := &deploys[i]
+	aftermath := cmp.Or(d.Aftermath, new(api.DeployAftermath)).State
 	c := &api.ServiceChange{
 		Kind:    "deploy",
 		Started: d.Started,
-		Outcome: cmp.Or(deployOutcomes[e.Kind], "is being checked"),
-		Link:    link("deploys", fmt.Sprint(id)),
+		Outcome: cmp.Or(aftermathOutcomes[aftermath], deployOutcomes[d.Result], "is being checked"),
+		Link:    link("deploys", fmt.Sprint(d.ID)),
 	}
 	if d.Version == d.PreviousVersion {
 		c.Kind = "restart"
 	}
-	hasFailed := e.Kind == events.DeployFailed || e.Kind == events.DeployUpdated
-	if hasFailed && s.suffersFrom(&d) {
+	runsIt := func(n api.Node) bool { return !n.Managed && n.State == api.Alive && n.Version == d.Version }
+	if aftermath == api.AftermathBad && slices.ContainsFunc(s.gateways, runsIt) {
 		c.Outcome = "failed, and still runs"
 		c.Severity = api.Warning
 	}
 	return c
-}
-
-// lastDeploy returns the newest event of the deploy that started last. An earlier deploy can get its verdict later.
-func (s *service) lastDeploy(deploys []api.Event) (newest *api.Event, last api.Deploy) {
-	for i, e := range slices.Backward(deploys) {
-		var d api.Deploy
-		if e.Group != s.group || json.Unmarshal(e.Data, &d) != nil {
-			continue
-		}
-		if newest == nil || d.Started.After(last.Started) {
-			newest = &deploys[i]
-			last = d
-		}
-		if e.Kind == events.DeployStarted || e.Kind == events.DeployRestarted {
-			break
-		}
-	}
-	return newest, last
-}
-
-// suffersFrom reports whether a failed deploy still runs, and somebody has to look at it.
-func (s *service) suffersFrom(d *api.Deploy) bool {
-	runsIt := func(n api.Node) bool { return !n.Managed && n.State == api.Alive && n.Version == d.Version }
-	// Endpoints can have been removed or restricted on purpose, and no next deploy would end the warning.
-	mayBeMeant := d.FollowUp != nil && d.FollowUp.Result != api.VerdictFail
-	isAccepted := mayBeMeant && s.seen.Now.Sub(d.Decided) > failedFor
-	hasOwnLine := d.CrashLoop
-	return slices.ContainsFunc(s.gateways, runsIt) && !isAccepted && !hasOwnLine
 }

@@ -1,14 +1,12 @@
 package health
 
 import (
-	"encoding/json"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/logs/events"
 )
 
 func inStaging(n *api.Node) { n.Managed, n.Group, n.Version = false, "shop-staging", "1.4.0" }
@@ -30,30 +28,22 @@ func statesOf(services []api.ServiceHeadline) string {
 }
 
 func TestFailedDeployWarnsWhileItRuns(t *testing.T) {
-	event := func(kind string, d api.Deploy) api.Event {
-		data, err := json.Marshal(d)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return api.Event{Kind: kind, Group: "shop-staging", Data: data}
+	failed := func(version string, state api.AftermathState) []api.Deploy {
+		return []api.Deploy{{Group: "shop-staging", Version: version, Result: api.VerdictFail, Aftermath: &api.DeployAftermath{State: state}}}
 	}
-	bad := api.Deploy{Version: "1.4.0", PreviousVersion: "1.3.0", Started: now.Add(-48 * time.Hour), Decided: now.Add(-47 * time.Hour)}
-	withdrawn, meant, next := bad, bad, bad
-	withdrawn.Version = "1.5.0"
-	meant.FollowUp = &api.DeployFollowUp{Result: api.VerdictPass}
-	next.Started = now
 	const (
 		warned = "shop-staging=bad_deploy shop=healthy"
 		quiet  = "shop=healthy shop-staging=healthy"
 	)
 	for name, tt := range map[string]struct {
-		deploys []api.Event
+		deploys []api.Deploy
 		want    string
 	}{
-		"it runs":                  {[]api.Event{event(events.DeployStarted, bad), event(events.DeployFailed, bad)}, warned},
-		"its gateways are gone":    {[]api.Event{event(events.DeployFailed, withdrawn)}, quiet},
-		"a removal two days ago":   {[]api.Event{event(events.DeployUpdated, meant)}, quiet},
-		"a verdict after the next": {[]api.Event{event(events.DeployStarted, next), event(events.DeployUpdated, bad)}, quiet},
+		"it runs":                {failed("1.4.0", api.AftermathBad), warned},
+		"its gateways are gone":  {failed("1.5.0", api.AftermathBad), quiet},
+		"a removal two days ago": {failed("1.4.0", api.AftermathAccepted), quiet},
+		"it has recovered":       {failed("1.4.0", api.AftermathRecovered), quiet},
+		"it was dismissed":       {failed("1.4.0", api.AftermathDismissed), quiet},
 	} {
 		seen, minute := twoServices()
 		services := servicesOf(seen, minute, tt.deploys...)
@@ -116,13 +106,13 @@ func TestGapConcernsOnlyItsService(t *testing.T) {
 	}
 }
 
-func TestStoppedRolloutIsAvertedOnceAllNodesAreBack(t *testing.T) {
-	for want, returned := range map[bool][]binnacle.NodeID{true: {"a", "b"}, false: {"a"}} {
-		r := api.Rollout{State: api.RolloutFailed, Reason: "the gate failed: errors", Confirmed: []binnacle.NodeID{"a", "b"}, Returned: returned}
+func TestAnAvertedRolloutReadsAsStopped(t *testing.T) {
+	for want, phase := range map[bool]api.RolloutPhase{true: api.RolloutPhaseAverted, false: api.RolloutPhaseFailed} {
+		r := api.Rollout{State: api.RolloutFailed, Phase: phase, Reason: "the gate failed: errors"}
 		got := rolloutTrouble(&r, nil)
 		readsAsStopped := got.Text == "was stopped and rolled back, because its gate found harm: errors"
 		if got.Averted != want || readsAsStopped != want {
-			t.Errorf("with %v back: got %+v", returned, got)
+			t.Errorf("%s: got %+v", phase, got)
 		}
 	}
 }

@@ -126,6 +126,10 @@ const (
 	DeployInconclusive = "deploy.inconclusive"
 	// DeployUpdated: the other endpoints of a deploy that failed for removed or restricted ones have been judged.
 	DeployUpdated = "deploy.updated"
+	// AftermathRecovered: the endpoints for which a deploy has failed serve requests again; its verdict stays.
+	AftermathRecovered = "aftermath.recovered"
+	// AftermathDismissed: an operator dismissed the warning about a failed deploy; its verdict stays.
+	AftermathDismissed = "aftermath.dismissed"
 
 	// IncidentStarted: a problem was detected, or an alert fired; the event's data holds the incident.
 	IncidentStarted = "incident.started"

@@ -8,7 +8,6 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
-	"github.com/binnacle-project/binnacle/internal/logs/events"
 	"github.com/binnacle-project/binnacle/manager/health"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 )
@@ -17,13 +16,10 @@ import (
 // that hangs must not hold up the rest of the headline.
 const trafficTimeout = 3 * time.Second
 
-// deployEventPrefix begins the kinds of all events of deploys.
-const deployEventPrefix = "deploy."
-
 func (a API) getHeadline(r *http.Request) (api.Headline, error) {
 	selected := feature.Selected(r)
 	byGroup, total := a.lastMinute(r.Context(), services.Encode(selected.Groups))
-	deploys, err := a.Events.List(r.Context(), events.Filter{Kind: deployEventPrefix, Brief: true})
+	deploys, err := a.LatestDeploys(r.Context())
 	if err != nil {
 		return api.Headline{}, err
 	}

@@ -45,6 +45,8 @@ type API struct {
 	SilencedUntil func(binnacle.Group) time.Time
 	// SpentBudgets returns the names of the objectives of a group that are missed.
 	SpentBudgets func(binnacle.Group) []string
+	// LatestDeploys returns the last deploy of each group.
+	LatestDeploys func(context.Context) ([]api.Deploy, error)
 
 	hub *hub
 }

@@ -9,6 +9,7 @@
 // unanswered.go finds the endpoints that may hang. quiet.go judges the endpoints that have too few earlier requests for the gate.
 // preflights.go and denials.go look at what browsers and strangers get, and seen.go sums up the evidence.
 // gaps.go finds the times that the store lacks. presence.go says whether a service has come back, and renames.go follows it to another name.
+// aftermath.go says what has become of a failed deploy, and recovery.go whether its endpoints serve again.
 // history.go reads the traffic for the check of a file.
 // crashloop.go finds processes that keep restarting, and attention.go tells of them.
 //
@@ -68,7 +69,7 @@ type Watcher struct {
 	pending atomic.Pointer[map[uint64]api.Deploy] // the deploys that are being judged, as of the last round
 	// returned is when this manager last began to lead, or went on after a stall.
 	returned atomic.Pointer[time.Time]
-	index    index
+	records  *Records
 
 	// Only Run uses the rest.
 	leadsSince time.Time
@@ -76,11 +77,13 @@ type Watcher struct {
 	lastEvent  uint64
 	trials     map[service]*trial
 	renames    renames
+	// recoveriesAt is when the bad deploys were last looked at.
+	recoveriesAt time.Time
 }
 
 // New returns a Watcher that is ready to Run.
 func New(o Options) *Watcher {
-	w := &Watcher{o: o, opened: time.Now(), latest: map[service]recorded{}, trials: map[service]*trial{}}
+	w := &Watcher{o: o, opened: time.Now(), records: NewRecords(o.Events), latest: map[service]recorded{}, trials: map[service]*trial{}}
 	w.pending.Store(new(map[uint64]api.Deploy))
 	w.returned.Store(&w.opened)
 	return w
@@ -141,7 +144,7 @@ func (w *Watcher) round(ctx context.Context) error {
 		pending[t.deploy.ID] = t.report()
 	}
 	w.pending.Store(&pending)
-	return err
+	return errors.Join(err, w.noteRecoveries(ctx, runs, now))
 }
 
 // follow records the next deploy of a service, or else judges its latest.

@@ -21,6 +21,8 @@ type head struct {
 	id, event        uint64
 	group            binnacle.Group
 	started, renewed time.Time
+	// next is the start of the next deploy of its group, or zero. Only a list sets it.
+	next time.Time
 }
 
 // An index remembers the head of each event. It is safe for concurrent use.
@@ -42,7 +44,7 @@ func (x *index) update(list []api.Event) map[uint64]head {
 			if !ok {
 				continue
 			}
-			h = head{d.ID, e.ID, d.Group, d.Started, d.Renewed}
+			h = head{id: d.ID, event: e.ID, group: d.Group, started: d.Started, renewed: d.Renewed}
 		}
 		byEvent[e.ID] = h
 		byDeploy[h.id] = h
@@ -72,20 +74,45 @@ func (w *Watcher) List(ctx context.Context, since, until time.Time) ([]api.Deplo
 	return w.list(ctx, selection{since: since, until: until})
 }
 
-func (w *Watcher) list(ctx context.Context, s selection) (list []api.Deploy, _ error) {
-	all, err := w.o.Events.List(ctx, events.Filter{Kind: eventPrefix, Brief: true})
+func (w *Watcher) list(ctx context.Context, s selection) ([]api.Deploy, error) {
+	return w.records.list(ctx, s, *w.pending.Load())
+}
+
+// Records reads the deploys that an event log has. It is safe for concurrent use.
+type Records struct {
+	events *events.Log
+	index  index
+}
+
+// NewRecords returns a reader of the deploys in log.
+func NewRecords(log *events.Log) *Records { return &Records{events: log} }
+
+// Latest returns the last deploy of each group, the newest first.
+func (r *Records) Latest(ctx context.Context) ([]api.Deploy, error) {
+	return r.list(ctx, selection{has: func(h head) bool { return h.next.IsZero() }}, nil)
+}
+
+// list returns the newest first. pending has the deploys that are being judged.
+func (r *Records) list(ctx context.Context, s selection, pending map[uint64]api.Deploy) (list []api.Deploy, _ error) {
+	all, err := r.events.List(ctx, events.Filter{Kind: eventPrefix, Brief: true})
 	if err != nil {
 		return nil, err
 	}
-	pending := *w.pending.Load()
+	endings, err := r.readEndings(ctx)
+	if err != nil {
+		return nil, err
+	}
+	next := map[binnacle.Group]time.Time{}
 	newestFirst := func(a, b head) int { return cmp.Compare(b.id, a.id) }
-	for _, h := range slices.SortedFunc(maps.Values(w.index.update(all)), newestFirst) {
+	for _, h := range slices.SortedFunc(maps.Values(r.index.update(all)), newestFirst) {
 		current, isPending := pending[h.id]
 		h.renewed = timerange.Later(h.renewed, current.Renewed)
+		h.next = next[h.group]
+		next[h.group] = h.started
 		if !s.chooses(h) {
 			continue
 		}
-		e, isKept := w.o.Events.Get(h.event)
+		e, isKept := r.events.Get(h.event)
 		d, ok := deployOf(e)
 		if !isKept || !ok {
 			continue
@@ -94,6 +121,7 @@ func (w *Watcher) list(ctx context.Context, s selection) (list []api.Deploy, _ e
 			current.Decided = d.Decided
 			d = current
 		}
+		d.Aftermath = aftermathOf(d, endings[d.ID], h.next, time.Now())
 		list = append(list, d)
 		if len(list) == s.limit {
 			break

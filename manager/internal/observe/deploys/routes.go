@@ -11,6 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
 	"github.com/binnacle-project/binnacle/manager/access"
@@ -35,6 +36,12 @@ func (w *Watcher) Feature() feature.Feature {
 		Params:  []spec.Param{spec.Path("id", spec.Text, "The id of the deploy.")},
 		Handler: feature.OK(w.getDeploy),
 	}, {
+		Pattern: "POST /v1/deploys/{id}/dismiss", Role: access.Operator, Scope: w.ofDeploy,
+		Target: feature.Target{Kind: "deploy", Wildcard: "id", Description: "The id of the deploy."},
+		ID:     "dismissDeploy", Tag: "events", Summary: "End the warning about a failed deploy", Command: "deploys dismiss NUMBER",
+		Details: "The verdict stays. A deploy whose warning has ended already is returned as it is.",
+		Handler: feature.OK(w.dismissDeploy), Errors: []int{http.StatusConflict},
+	}, {
 		Pattern: "GET /v1/deploys/presence", Role: access.Viewer, AtLeader: feature.Always,
 		ID: "getPresence", Tag: "events", Summary: "Say whether the unmanaged gateways of a service have come back", Command: "deploys wait",
 		Details: "A gateway that never starts is no deploy, because it sends nothing. service and since are required.",
@@ -52,9 +59,13 @@ func (w *Watcher) Feature() feature.Feature {
 	}}}
 }
 
+// askedFor selects the deploy {id}.
+func askedFor(r *http.Request) selection {
+	return selection{has: func(h head) bool { return strconv.FormatUint(h.id, 10) == r.PathValue("id") }, limit: 1}
+}
+
 func (w *Watcher) getDeploy(r *http.Request) (api.Deploy, error) {
-	isAsked := func(h head) bool { return strconv.FormatUint(h.id, 10) == r.PathValue("id") }
-	found, err := w.list(r.Context(), selection{has: isAsked, limit: 1})
+	found, err := w.list(r.Context(), askedFor(r))
 	if err != nil {
 		return api.Deploy{}, err
 	}
@@ -64,6 +75,33 @@ func (w *Watcher) getDeploy(r *http.Request) (api.Deploy, error) {
 		return d, nil
 	}
 	return api.Deploy{}, httpkit.Fail(http.StatusNotFound, "there is no deploy %q; GET /v1/deploys lists those that the event log still has", r.PathValue("id"))
+}
+
+// ofDeploy admits the operators of the group of the deploy {id}.
+func (w *Watcher) ofDeploy(r *http.Request, p access.Principal) (bool, error) {
+	found, err := w.list(r.Context(), askedFor(r))
+	return len(found) > 0 && p.Operates(found[0].Group), err
+}
+
+func (w *Watcher) dismissDeploy(r *http.Request) (api.Deploy, error) {
+	d, err := w.getDeploy(r)
+	switch {
+	case err != nil:
+		return d, err
+	case d.CrashLoop:
+		return d, httpkit.Fail(http.StatusConflict, "deploy %d has failed for a crash loop, whose alert ends with the loop; a silence holds it back", d.ID)
+	case d.Aftermath == nil:
+		return d, httpkit.Fail(http.StatusConflict, "deploy %d has not failed, so it has no warning to dismiss", d.ID)
+	case !isBad(d):
+		return d, nil
+	}
+	message := "the warning about " + w.subjectOf(d) + " was dismissed"
+	err = w.recordEnding(r.Context(), d, api.Event{Kind: events.AftermathDismissed, Actor: feature.Caller(r.Context()).Name, Message: message})
+	if err != nil {
+		return d, err
+	}
+	feature.Changed(r.Context(), "service", "", d.DisplayName)
+	return w.getDeploy(r)
 }
 
 var groupParam = spec.Query("group", spec.Text, "The group of the gateways, as GET /v1/senders has it. The default, and a hyphen, is the group without a name.")
