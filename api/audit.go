@@ -19,7 +19,8 @@ type AuditRecord struct {
 	Session string `json:"session,omitempty"`
 	// From is the caller's address, as the manager saw it.
 	From string `json:"from,omitempty"`
-	// Action is the route, such as "POST /v1/nodes/{id}/drain".
+	// Action is the route, such as "POST /v1/nodes/{id}/drain", or what the manager did by itself, such as
+	// "automatic rollback".
 	Action string `json:"action"`
 	// Target is what the call was about, such as "node gw-2".
 	Target string `json:"target,omitempty"`
@@ -36,6 +37,10 @@ type AuditRecord struct {
 	// Manager names the manager whose log has the record. It is set in lists of a manager
 	// group, and is not stored. Seq, Prev and Hash refer to that log.
 	Manager string `json:"manager,omitempty"`
+	// Description says in a sentence who did what, and Change has Before and After, or the Reason, as text.
+	// Both are set in lists, and are not stored.
+	Description string `json:"description,omitempty"`
+	Change      string `json:"change,omitempty"`
 	// Prev is the hash of the record before.
 	Prev string `json:"prev"`
 	// Hash is the SHA-256 of this record's line up to this field.
@@ -48,6 +53,8 @@ type AuditList struct {
 	// OtherLogs names the managers of the group whose records are left out, such as
 	// "a (leader), c".
 	OtherLogs string `json:"other_logs,omitempty"`
+	// More is set if the limit has left out older records that match.
+	More bool `json:"more,omitempty"`
 }
 
 // AuditVerdict is the answer to a check of the audit log.

@@ -14,7 +14,7 @@ type AuditFilter struct {
 	// Before is the number of a record: only older ones are chosen.
 	Before       uint64
 	Since, Until time.Time
-	// Text must occur in who, what, about what, from where or why.
+	// Text must occur in who, what, about what, from where, why, or the description.
 	Text string
 	// Refused chooses refused and failed calls.
 	Refused bool
@@ -53,5 +53,11 @@ func (c *Client) VerifyAudit(ctx context.Context) (AuditVerdict, error) {
 // JSON each, oldest first.
 func (c *Client) ExportAudit(ctx context.Context, w io.Writer) error {
 	_, err := c.download(ctx, "/v1/audit/export", "the audit log", w)
+	return err
+}
+
+// ExportAuditCSV is like ExportAudit, but writes CSV with a description of each record, newest first.
+func (c *Client) ExportAuditCSV(ctx context.Context, w io.Writer) error {
+	_, err := c.download(ctx, "/v1/audit/csv", "the audit log", w)
 	return err
 }

@@ -86,6 +86,15 @@ type List[T any] struct {
 	Notices []QueryNotice `json:"notices,omitempty"`
 }
 
+// EventList is the response to GET /v1/events.
+type EventList struct {
+	Items []Event `json:"items"`
+	// Notices are as in List.
+	Notices []QueryNotice `json:"notices,omitempty"`
+	// More is set if the limit has left out events that match.
+	More bool `json:"more,omitempty"`
+}
+
 // Token is a join or API token without its secret.
 type Token struct {
 	ID   string `json:"id"`

@@ -14,6 +14,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/logs/audit"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/rollout"
 )
 
 // keyAuditHead holds the newest record of the audit log that the control state
@@ -85,5 +86,12 @@ func (m *Manager) auditKey(r *http.Request, err error) {
 		m.refusals.Add(record)
 	} else if _, err := m.audit.Append(record); err != nil {
 		m.log.Error("could not write the audit record for a new manager", "from", from, "err", err)
+	}
+}
+
+// auditRollback notes that a group was rolled back without anybody's order.
+func (m *Manager) auditRollback(r rollout.AutomaticRollback) {
+	if _, err := m.audit.Append(audit.Rollback(r.Group, r.Rollout, r.From, r.To, r.Cause)); err != nil {
+		m.log.Error("could not write the audit record for an automatic rollback", "group", r.Group, "rollout", r.Rollout, "err", err)
 	}
 }

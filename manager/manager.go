@@ -301,6 +301,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		Store: m.store, Events: m.events, Cluster: m.authority.Cluster(), Key: m.authority.Key(), ClusterKeys: m.rotator,
 		GatewayBinary: o.gatewayBinary(), Nodes: members{m.registry, m.tokens}, Labels: nodeLabels{m.registry},
 		Telemetry: m.evidence(), Consumers: m.consumers, Bakes: m.activity, Gossip: m.keys, Managers: m.managerAddrs, Credentials: m.credentials.Position, Log: o.Log, Metrics: m.set,
+		RolledBack: m.auditRollback,
 	}); err != nil {
 		return nil, fmt.Errorf("open the configurations: %w", err)
 	}

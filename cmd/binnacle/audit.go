@@ -5,10 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -24,7 +22,7 @@ func newAudit(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "audit",
 		Short: "Show who changed what, and which calls were refused, newest last",
-		Long: `Audit lists the changes that were made through the manager and the calls that it refused: who made them,
+		Long: `Audit lists the changes that were made through the manager, its automatic rollbacks and the calls that it refused: who made them,
 from where, and with which token. It needs the role admin or the right audit:read. The log is kept
 separately from the control state, so a restore does not change it.`,
 		Example: `  binnacle audit --refused --since 24h
@@ -44,6 +42,9 @@ separately from the control state, so a restore does not change it.`,
 					return err
 				}
 				defer noteOtherLogs(cmd, page.OtherLogs)
+				if page.More {
+					defer printf(cmd.ErrOrStderr(), "These are the newest %d records that match; --limit and --until show others.\n", len(page.Items))
+				}
 				list := page.Items
 				slices.Reverse(list)
 				return conn.print(cmd.OutOrStdout(), list, func(w io.Writer) { printAudit(w, list) })
@@ -53,7 +54,7 @@ separately from the control state, so a restore does not change it.`,
 	f := cmd.Flags()
 	f.IntVar(&filter.Limit, "limit", 50, "show at most this `NUMBER` of records")
 	within.register(f, "")
-	f.StringVar(&filter.Text, "text", "", "only records whose caller, action, target, address or reason contains this `TEXT`")
+	f.StringVar(&filter.Text, "text", "", "only records whose caller, action, target, address, reason or description contains this `TEXT`")
 	f.BoolVar(&filter.Refused, "refused", false, "only refused and failed calls")
 	cmd.AddCommand(newAuditExport(conn), newAuditVerify(conn))
 	return cmd
@@ -67,39 +68,22 @@ func noteOtherLogs(cmd *cobra.Command, others string) {
 }
 
 func printAudit(w io.Writer, list []api.AuditRecord) {
-	fmt.Fprintln(w, "TIME\tWHO\tFROM\tCALL\tABOUT\tANSWER\tCHANGE")
+	fmt.Fprintln(w, "TIME\tWHO\tFROM\tCALL\tABOUT\tANSWER\tCHANGE\tDESCRIPTION")
 	for _, r := range list {
-		printf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%s\n", r.Time.Local().Format(time.DateTime), r.Actor, r.From, r.Action, r.Target, r.Status, changeText(r))
+		printf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%s\t%s\n", r.Time.Local().Format(time.DateTime), r.Actor, r.From, r.Action, r.Target, r.Status, audit.ChangeText(r), r.Description)
 	}
-}
-
-// changeText says what a call changed, or why it was refused.
-func changeText(r api.AuditRecord) string {
-	text := r.Reason
-	if text == "" {
-		all := maps.Clone(r.Before)
-		if all == nil {
-			all = map[string]string{}
-		}
-		maps.Copy(all, r.After)
-		var parts []string
-		for _, k := range slices.Sorted(maps.Keys(all)) {
-			sides := slices.DeleteFunc([]string{r.Before[k], r.After[k]}, func(s string) bool { return s == "" })
-			parts = append(parts, k+" "+strings.Join(sides, " → "))
-		}
-		text = strings.Join(parts, ", ")
-	}
-	if r.Repeated > 0 {
-		text += fmt.Sprintf(" (and %d more times)", r.Repeated)
-	}
-	return text
 }
 
 func newAuditExport(conn *connection) *cobra.Command {
-	return &cobra.Command{
-		Use: "export FILE", Short: "Export all records to a file, one JSON document per line", Args: exactArgs(1),
-		Long: "Export writes the log as it is stored, oldest record first, and then the log of each other manager. Use - for standard output.",
+	var format string
+	cmd := &cobra.Command{
+		Use: "export FILE", Short: "Export all records to a file, as JSON lines or as CSV", Args: exactArgs(1),
+		Long: `Export writes the log as it is stored, oldest record first, and then the log of each other manager. Use - for standard output.
+With --format csv, it writes the newest record first and describes each in words. Only JSON lines can be verified.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if format != "jsonl" && format != "csv" {
+				return usageError{fmt.Errorf("--format %q: want jsonl or csv", format)}
+			}
 			client, err := conn.client()
 			if err != nil {
 				return err
@@ -109,19 +93,25 @@ func newAuditExport(conn *connection) *cobra.Command {
 				return err
 			}
 			defer noteOtherLogs(cmd, page.OtherLogs)
+			export := client.ExportAudit
+			if format == "csv" {
+				export = client.ExportAuditCSV
+			}
 			if args[0] == "-" {
-				return client.ExportAudit(cmd.Context(), cmd.OutOrStdout())
+				return export(cmd.Context(), cmd.OutOrStdout())
 			}
 			f, err := os.OpenFile(args[0], os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 			if err != nil {
 				return usageError{err}
 			}
-			if err := errors.Join(client.ExportAudit(cmd.Context(), f), f.Close()); err != nil {
+			if err := errors.Join(export(cmd.Context(), f), f.Close()); err != nil {
 				return err
 			}
 			return conn.done(cmd, result{"file": args[0]}, "")
 		},
 	}
+	cmd.Flags().StringVar(&format, "format", "jsonl", "`FORMAT` of the file: jsonl or csv")
+	return cmd
 }
 
 func newAuditVerify(conn *connection) *cobra.Command {

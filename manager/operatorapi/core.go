@@ -20,6 +20,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/keys/keyrotation"
 	"github.com/binnacle-project/binnacle/manager/internal/keys/snapshot"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/datasources"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/deploys"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/eventlog"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/live"
@@ -56,7 +57,7 @@ func (a *API) addCore() {
 		View: view, Events: a.Events, Group: a.Group, Cluster: a.Cluster, Name: a.Name, Started: a.Started, Stopping: a.stopping,
 		Addresses: a.Addresses, Managers: group.Status, CutOffSince: a.cutOffSince, Alerts: firing.Current, Incidents: incidents.Current,
 		Troubles: a.troubles, Remotes: a.Remotes, Limits: a.Limits, Grafana: a.Grafana, Notice: a.Notice, LastMinute: counts.LastMinute,
-		SilencedUntil: a.Silences.SilencedUntil, SpentBudgets: a.Objectives.SpentBudgets,
+		SilencedUntil: a.Silences.SilencedUntil, SpentBudgets: a.Objectives.SpentBudgets, LatestDeploys: deploys.NewRecords(a.Events).Latest,
 	}
 	a.Add(
 		status.API{Name: a.Name, Flags: a.Flags, Ready: a.Ready, Abandoned: a.Abandoned, WriteMetrics: a.WriteMetrics}.Feature(),
@@ -75,7 +76,7 @@ func (a *API) addCore() {
 		edits.API{Rollout: a.Rollout, Activity: a.Activity}.Feature(),
 		rollouts.API{Rollout: a.Rollout}.Feature(),
 		eventlog.API{Events: a.Events, Services: a.Senders.Directory, Stopping: a.stopping}.Feature(),
-		auditlog.API{Audit: a.Audit, AuditLogs: a.AuditLogs, Managers: group.Status}.Feature(),
+		auditlog.API{Audit: a.Audit, AuditLogs: a.AuditLogs, Managers: group.Status, Routes: a.Routes}.Feature(),
 		a.catalog.Feature(),
 		firing.Feature(),
 		incidents.Feature(),

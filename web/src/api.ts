@@ -10,6 +10,8 @@ export interface APIKey {
   /** `changed` is when it was issued or revoked. */
   changed?: string;
   expires?: string;
+  /** `state` is valid, revoked or expired. */
+  state?: APIKeyState;
 }
 
 /** APIKeyRevocation is the body of POST /v1/groups/{group}/api-keys/revoke. It identifies a key by either its name or its value. */
@@ -18,9 +20,12 @@ export interface APIKeyRevocation {
   secret?: string;
 }
 
+/** APIKeyState says whether nodes accept an API key. */
+export type APIKeyState = "valid" | "revoked" | "expired";
+
 /** APIKeys is the response of GET /v1/groups/{group}/api-keys. */
 export interface APIKeys {
-  /** `items` are sorted by name. They include the keys in the group's current revision. */
+  /** `items` are sorted by name. They include the keys in the group's current revision, and up to 1,000 that have expired within 30 days. */
   items: APIKey[] | null;
   /** `coverage` is that of the latest change of a key. */
   coverage: Coverage;
@@ -87,6 +92,9 @@ export interface ActivityRow {
   /** `display_name` is what people call the service of its group, if the rows are by group, such as "shop (staging)". */
   display_name?: string;
 }
+
+/** AftermathState says whether a failed deploy still needs attention, or why not. */
+export type AftermathState = "bad" | "recovered" | "dismissed" | "accepted" | "superseded";
 
 /** Alert is one result of an alert rule. Its labels identify it. */
 export interface Alert {
@@ -194,6 +202,8 @@ export interface AuditList {
   items: AuditRecord[];
   /** `other_logs` names the managers of the group whose records are left out, such as "a (leader), c". */
   other_logs?: string;
+  /** `more` is set if the limit has left out older records that match. */
+  more?: boolean;
 }
 
 /** AuditRecord is one line of the audit log: a change, or a call that was refused, with who made it. */
@@ -210,7 +220,7 @@ export interface AuditRecord {
   session?: string;
   /** `from` is the caller's address, as the manager saw it. */
   from?: string;
-  /** `action` is the route, such as "POST /v1/nodes/{id}/drain". */
+  /** `action` is the route, such as "POST /v1/nodes/{id}/drain", or what the manager did by itself, such as "automatic rollback". */
   action: string;
   /** `target` is what the call was about, such as "node gw-2". */
   target?: string;
@@ -226,6 +236,10 @@ export interface AuditRecord {
   repeated?: number;
   /** `manager` names the manager whose log has the record. It is set in lists of a manager group, and is not stored. `seq`, `prev` and `hash` refer to that log. */
   manager?: string;
+  /** `description` says in a sentence who did what, and `change` has `before` and `after`, or the `reason`, as text. Both are set in lists, and are not stored. */
+  description?: string;
+  /** `description` says in a sentence who did what, and `change` has `before` and `after`, or the `reason`, as text. Both are set in lists, and are not stored. */
+  change?: string;
   /** `prev` is the hash of the record before. */
   prev: string;
   /** `hash` is the SHA-256 of this record's line up to this field. */
@@ -614,6 +628,8 @@ export interface Condition {
   kind: string;
   cause: string;
   since: string;
+  /** `implied` is set if the node's Phase says it already, or is its cause. */
+  implied?: boolean;
 }
 
 /** ConsumerBudget is the budget of one consumer's own requests. */
@@ -756,6 +772,8 @@ export interface CreatedAPIKey {
   /** `changed` is when it was issued or revoked. */
   changed?: string;
   expires?: string;
+  /** `state` is valid, revoked or expired. */
+  state?: APIKeyState;
   secret: string;
   coverage: Coverage;
 }
@@ -895,6 +913,16 @@ export interface Deploy {
   seen?: DeploySeen;
   /** `display_name` is what people call the service of its group, such as "shop (staging)". */
   display_name?: string;
+  /** `aftermath` is set if it has failed, unless for a crash loop. It never changes the verdict. */
+  aftermath?: DeployAftermath;
+}
+
+/** DeployAftermath is what has become of a failed deploy. */
+export interface DeployAftermath {
+  state: AftermathState;
+  since: string;
+  /** `text` says it in a sentence. */
+  text: string;
 }
 
 /** DeployEndpoint is the traffic of one endpoint before and after a deploy. */
@@ -1181,11 +1209,13 @@ export interface Event {
   display_name?: string;
 }
 
-/** A list of Event objects. */
+/** EventList is the response to GET /v1/events. */
 export interface EventList {
-  items: Event[];
-  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
+  items: Event[] | null;
+  /** `notices` are as in List. */
   notices?: QueryNotice[];
+  /** `more` is set if the limit has left out events that match. */
+  more?: boolean;
 }
 
 /** ExactTest is the test of errors that is made once at a milestone of requests. */
@@ -2116,6 +2146,13 @@ export interface Node {
   short_lived?: boolean;
   /** `service` names the service and environment of an unmanaged gateway, such as "shop (staging)". */
   service?: string;
+  /** `phase` is the `state`, or unavailable, not_ready, drain_pending, draining, resuming or unknown. `phase_since` is missing if the start is not known. */
+  phase?: NodePhase;
+  /** `phase` is the `state`, or unavailable, not_ready, drain_pending, draining, resuming or unknown. `phase_since` is missing if the start is not known. */
+  phase_since?: string;
+  phase_cause?: string;
+  /** `runs` is revision, own_file, nothing or unknown. An unmanaged gateway lacks it. */
+  runs?: NodeRuns;
 }
 
 /** A list of Node objects. */
@@ -2133,6 +2170,9 @@ export interface NodeLogs {
   unreachable?: string[];
 }
 
+/** NodePhase is the one word for what a node does. It is its NodeState, unless a further fact matters more. */
+export type NodePhase = "alive" | "suspect" | "unreachable" | "down" | "left" | "unavailable" | "not_ready" | "drain_pending" | "draining" | "resuming" | "unknown";
+
 /** NodeRefusal says why a node could not run a revision. */
 export interface NodeRefusal {
   node: string;
@@ -2143,6 +2183,9 @@ export interface NodeRefusal {
   /** `missing` is as in LedgerEntry. */
   missing?: string;
 }
+
+/** NodeRuns says what a node serves its requests with. */
+export type NodeRuns = "revision" | "own_file" | "nothing" | "unknown";
 
 /** NodeShare is the share that a node was last given of one limit. */
 export interface NodeShare {
@@ -2989,6 +3032,8 @@ export interface Rollout {
   left_out?: LeftOutDraft[];
   /** `report` compares before and after; it is written when a rollout ends. */
   report?: RolloutReport;
+  /** `phase` is the `state`, or asking or averted. It is not stored. */
+  phase?: RolloutPhase;
 }
 
 /** A list of Rollout objects. */
@@ -2997,6 +3042,9 @@ export interface RolloutList {
   /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
   notices?: QueryNotice[];
 }
+
+/** RolloutPhase is the one word for where a rollout stands. It is its RolloutState, unless a further fact matters more. */
+export type RolloutPhase = "queued" | "running" | "paused" | "rolling_back" | "completed" | "failed" | "aborted" | "superseded" | "asking" | "averted";
 
 /** RolloutReport compares the group before a rollout with after it. */
 export interface RolloutReport {
@@ -3037,6 +3085,8 @@ export interface RolloutStep {
   verdict?: Verdict;
   /** `promoted_by` names who let the step pass without its gate. */
   promoted_by?: string;
+  /** `phase` is the `state`, or skipped, aborted or superseded. `state` stays as the end of the rollout has found it. */
+  phase?: StepPhase;
 }
 
 /** Sample is a number of requests and how many of them were bad. */
@@ -3414,6 +3464,9 @@ export interface Sources {
   /** `env` has the environment variables that the templates read. */
   env?: Record<string, string>;
 }
+
+/** StepPhase is the StepState of a step, unless its rollout has ended before it. */
+export type StepPhase = "waiting" | "rolling" | "baking" | "asking" | "passed" | "failed" | "skipped" | "aborted" | "superseded";
 
 /** StepState says where a step stands. */
 export type StepState = "waiting" | "rolling" | "baking" | "asking" | "passed" | "failed";

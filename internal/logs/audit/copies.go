@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"iter"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -250,25 +251,57 @@ func (l *Log) extend(first uint64, offset int64, piece []byte) error {
 	return nil
 }
 
-// List is Log.List over all logs. In a group, each record names its manager. Numbers belong to
+// List is Log.List over all logs.
+func (g *Logs) List(f Filter) ([]api.AuditRecord, error) {
+	return collect(g.Records(context.Background(), f), f.Limit)
+}
+
+// Records is Log.Records over all logs. In a group, each record names its manager. Numbers belong to
 // one log, so a filter with Before reads only the own one.
-func (g *Logs) List(f Filter) (found []api.AuditRecord, _ error) {
+func (g *Logs) Records(ctx context.Context, f Filter) iter.Seq2[api.AuditRecord, error] {
 	all := g.all()
 	if len(all) == 1 || f.Before > 0 {
-		return g.own.List(f)
+		return g.own.Records(ctx, f)
 	}
-	for _, s := range all {
-		records, err := s.List(f)
-		if err != nil {
-			return nil, err
+	return func(yield func(api.AuditRecord, error) bool) {
+		var cursors []*cursor
+		for _, s := range all {
+			next, stop := iter.Pull2(s.Records(ctx, f))
+			defer stop()
+			c := &cursor{manager: s.manager, next: next}
+			c.advance()
+			cursors = append(cursors, c)
 		}
-		for i := range records {
-			records[i].Manager = s.manager
+		for {
+			cursors = slices.DeleteFunc(cursors, func(c *cursor) bool { return !c.hasRecord })
+			if len(cursors) == 0 {
+				return
+			}
+			if i := slices.IndexFunc(cursors, func(c *cursor) bool { return c.err != nil }); i >= 0 {
+				yield(api.AuditRecord{}, cursors[i].err)
+				return
+			}
+			newest := slices.MaxFunc(cursors, func(a, b *cursor) int { return a.record.Time.Compare(b.record.Time) })
+			if !yield(newest.record, nil) {
+				return
+			}
+			newest.advance()
 		}
-		found = append(found, records...)
 	}
-	slices.SortStableFunc(found, func(a, b api.AuditRecord) int { return b.Time.Compare(a.Time) })
-	return found[:min(len(found), cmp.Or(max(f.Limit, 0), defaultLimit))], nil
+}
+
+// A cursor holds the newest record of a log that has not been yielded.
+type cursor struct {
+	manager   string
+	next      func() (api.AuditRecord, error, bool)
+	record    api.AuditRecord
+	err       error
+	hasRecord bool
+}
+
+func (c *cursor) advance() {
+	c.record, c.err, c.hasRecord = c.next()
+	c.record.Manager = c.manager
 }
 
 // Export writes the own log as it is stored, and then each copy. A record of a copy ends with

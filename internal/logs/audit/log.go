@@ -204,6 +204,7 @@ func (l *Log) Append(r api.AuditRecord) (api.AuditRecord, error) {
 		r.Time = time.Now()
 	}
 	r.Time, r.Manager = r.Time.UTC(), ""
+	r.Description, r.Change = "", ""
 	r.Actor, r.Target, r.Reason = clip(r.Actor), clip(r.Target), clip(r.Reason)
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -2,10 +2,14 @@ package audit
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"iter"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -22,13 +26,15 @@ type Filter struct {
 	Before uint64
 	// Since and Until bound the time.
 	Since, Until time.Time
-	// Text must occur in actor, action, target, token, address or reason,
+	// Text must occur in actor, action, target, token, address, reason or description,
 	// whatever its case.
 	Text string
 	// Refused chooses refused and failed calls.
 	Refused bool
 	// Limit bounds the number of records; 0 means 100.
 	Limit int
+	// Describe returns the description of a record. It may be nil.
+	Describe func(api.AuditRecord) string
 }
 
 func (f Filter) chooses(r api.AuditRecord) bool {
@@ -41,43 +47,85 @@ func (f Filter) chooses(r api.AuditRecord) bool {
 	case f.Text == "":
 		return true
 	}
-	all := strings.Join([]string{r.Actor, r.Action, r.Target, r.Token, r.From, r.Reason}, "\n")
+	all := strings.Join([]string{r.Actor, r.Action, r.Target, r.Token, r.From, r.Reason, r.Description}, "\n")
 	return strings.Contains(strings.ToLower(all), strings.ToLower(f.Text))
 }
 
-// List returns the newest records that f chooses, newest first. A record that
-// does not decode is left out: Verify names it.
+// List returns the newest records that f chooses, newest first.
 func (l *Log) List(f Filter) ([]api.AuditRecord, error) {
-	if f.Limit <= 0 {
-		f.Limit = defaultLimit
+	return collect(l.Records(context.Background(), f), f.Limit)
+}
+
+func collect(records iter.Seq2[api.AuditRecord, error], limit int) (found []api.AuditRecord, _ error) {
+	if limit <= 0 {
+		limit = defaultLimit
 	}
-	l.mu.Lock()
-	files := slices.Clone(l.files)
-	l.mu.Unlock()
-	var found []api.AuditRecord
-	for _, first := range slices.Backward(files) {
-		if f.Before > 0 && first >= f.Before {
-			continue
+	for r, err := range records {
+		if err != nil {
+			return nil, err
 		}
-		b, err := os.ReadFile(l.path(first))
-		if errors.Is(err, fs.ErrNotExist) {
-			break // deleted as too old since
-		} else if err != nil {
-			return nil, fmt.Errorf("read the audit log: %w", err)
-		}
-		for end := len(b); end > 0; {
-			begin := bytes.LastIndexByte(b[:end-1], '\n') + 1
-			r, err := open(bytes.TrimSuffix(b[begin:end], []byte("\n")))
-			end = begin
-			if err != nil || !f.chooses(r) {
-				continue
-			}
-			if found = append(found, r); len(found) == f.Limit {
-				return found, nil
-			}
+		found = append(found, r)
+		if len(found) == limit {
+			break
 		}
 	}
 	return found, nil
+}
+
+// Records yields all records that f chooses, whatever its limit, newest first. An error ends them.
+// A record that does not decode is left out: Verify names it.
+func (l *Log) Records(ctx context.Context, f Filter) iter.Seq2[api.AuditRecord, error] {
+	return func(yield func(api.AuditRecord, error) bool) {
+		files, _ := l.extent()
+		for _, first := range slices.Backward(files) {
+			if f.Before > 0 && first >= f.Before {
+				continue
+			}
+			b, err := os.ReadFile(l.path(first))
+			if errors.Is(err, fs.ErrNotExist) {
+				return // deleted as too old since
+			}
+			err = cmp.Or(err, ctx.Err())
+			if err != nil {
+				yield(api.AuditRecord{}, fmt.Errorf("read the audit log: %w", err))
+				return
+			}
+			for end := len(b); end > 0; {
+				begin := bytes.LastIndexByte(b[:end-1], '\n') + 1
+				r, err := open(bytes.TrimSuffix(b[begin:end], []byte("\n")))
+				end = begin
+				if err != nil {
+					continue
+				}
+				if f.Describe != nil {
+					r.Description = f.Describe(r)
+				}
+				if f.chooses(r) && !yield(r, nil) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// ChangeText says what a call changed, or why it was refused.
+func ChangeText(r api.AuditRecord) string {
+	text := r.Reason
+	if text == "" {
+		all := map[string]string{}
+		maps.Copy(all, r.Before)
+		maps.Copy(all, r.After)
+		var parts []string
+		for _, k := range slices.Sorted(maps.Keys(all)) {
+			sides := slices.DeleteFunc([]string{r.Before[k], r.After[k]}, func(s string) bool { return s == "" })
+			parts = append(parts, k+" "+strings.Join(sides, " → "))
+		}
+		text = strings.Join(parts, ", ")
+	}
+	if r.Repeated > 0 {
+		text += fmt.Sprintf(" (and %d more times)", r.Repeated)
+	}
+	return text
 }
 
 // Export writes all records as JSON lines, oldest first, as they are stored.

@@ -131,7 +131,7 @@ func (f *Refusals) flush(last bool) {
 		}
 	}
 	f.mu.Lock()
-	others := api.AuditRecord{Actor: "several", Action: "further refused calls", Status: 403, Repeated: f.others}
+	others := api.AuditRecord{Actor: "several", Action: ActionFurtherRefusals, Status: 403, Repeated: f.others}
 	due := f.others > 0 && (f.charge(others) || last || time.Since(f.counted) >= countEvery)
 	if due {
 		f.others, f.counted = 0, time.Now()

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -36,9 +37,9 @@ func (a API) Feature() feature.Feature {
 		Params: feature.Selecting(
 			spec.Query("kind", spec.Text, "Selects the kinds that begin with this text."),
 			spec.Query("after", spec.Number, "Selects the events after the one with this id."),
-			feature.NodeParam, feature.SinceParam, feature.UntilParam, spec.Limit(100, 1000),
+			feature.TextFilterParam(filterFields), feature.NodeParam, feature.SinceParam, feature.UntilParam, spec.Limit(100, 1000),
 		),
-		Handler: feature.List(a.listEvents),
+		Handler: feature.OK(a.listEvents),
 	}, {
 		Pattern: "GET /v1/events/stream", Role: access.Viewer,
 		ID: "streamEvents", Tag: "events", Summary: "Stream events as they happen", Command: "events --follow",
@@ -48,28 +49,69 @@ func (a API) Feature() feature.Feature {
 	}}}
 }
 
-func (a API) listEvents(r *http.Request) ([]api.Event, error) {
+var filterFields = []string{"kind", "service", "group", "node", "actor"}
+
+func fieldsOf(e api.Event) map[string][]string {
+	return map[string][]string{
+		"kind":    {e.Kind},
+		"service": {e.DisplayName},
+		"group":   {string(e.Group)},
+		"node":    {string(e.Node), e.NodeName},
+		"actor":   {e.Actor},
+		"message": {e.Message},
+	}
+}
+
+func (a API) listEvents(r *http.Request) (api.EventList, error) {
+	list := api.EventList{Items: []api.Event{}, Notices: feature.Selected(r).Notices}
 	limit, err := httpkit.QueryInt(r, "limit", 100, 1, 1000)
 	if err != nil {
-		return nil, err
+		return list, err
 	}
 	after, err := httpkit.QueryInt(r, "after", 0, 0, 1<<62)
 	if err != nil {
-		return nil, err
+		return list, err
 	}
 	since, until, err := feature.Bounds(r)
 	if err != nil {
-		return nil, err
+		return list, err
 	}
 	q := r.URL.Query()
-	list, err := a.Events.List(r.Context(), events.Filter{
-		After: uint64(after), Limit: limit, Kind: q.Get("kind"), Since: since, Until: until,
-		Services: new(feature.Selected(r).Groups), Node: binnacle.NodeID(q.Get("node")),
-	})
-	for i, e := range list {
-		list[i] = feature.Services(r).WithNames(e)
+	stored := events.Filter{
+		After: uint64(after), Kind: q.Get("kind"), Since: since, Until: until,
+		Services: new(feature.Selected(r).Groups), Node: binnacle.NodeID(q.Get("node")), Brief: true,
 	}
-	return list, err
+	filter := feature.TextFilterOf(r, filterFields)
+	if len(filter) == 0 {
+		stored.Limit = limit + 1
+	}
+	candidates, err := a.Events.List(r.Context(), stored)
+	if err != nil {
+		return list, err
+	}
+
+	// The limit keeps the newest events, unless the caller pages on from an ID.
+	order := slices.Backward(candidates)
+	if after > 0 {
+		order = slices.All(candidates)
+	}
+	directory := feature.Services(r)
+	for _, brief := range order {
+		if len(filter) > 0 && !filter.Matches(fieldsOf(directory.WithNames(brief))) {
+			continue
+		}
+		if len(list.Items) == limit {
+			list.More = true
+			break
+		}
+		if e, isKept := a.Events.Get(brief.ID); isKept {
+			list.Items = append(list.Items, directory.WithNames(e))
+		}
+	}
+	if after == 0 {
+		slices.Reverse(list.Items)
+	}
+	return list, nil
 }
 
 // streamEvents sends events as they happen. A client that comes back with

@@ -3,7 +3,9 @@
 package auditlog
 
 import (
+	"context"
 	"io"
+	"iter"
 	"net/http"
 	"slices"
 	"strconv"
@@ -22,6 +24,16 @@ type API struct {
 	Audit     *audit.Log
 	AuditLogs *audit.Logs // also has those of the other managers; may be nil
 	Managers  func() api.ManagerGroup
+	Routes    func() []feature.Route // of all features
+}
+
+// selectionParams choose records.
+var selectionParams = []spec.Param{
+	spec.Query("text", spec.Text, "Selects the records that contain this text."),
+	feature.TextFilterParam(filterFields),
+	spec.Query("refused", spec.Boolean, "Selects refused calls."),
+	spec.Query("before", spec.Number, "Selects the records before the one with this number."),
+	feature.SinceParam, feature.UntilParam,
 }
 
 // Feature declares the routes.
@@ -29,17 +41,18 @@ func (a API) Feature() feature.Feature {
 	return feature.Feature{Name: "auditlog", Routes: []feature.Route{{
 		Pattern: "GET /v1/audit", Role: access.Admin, Right: access.RightAuditRead,
 		ID: "listAuditRecords", Tag: "events", Summary: "List changes and refused calls, newest first", Command: "audit",
-		Params: []spec.Param{
-			spec.Query("text", spec.Text, "Selects the records that contain this text."),
-			spec.Query("refused", spec.Boolean, "Selects refused calls."),
-			spec.Query("before", spec.Number, "Selects the records before the one with this number."),
-			feature.SinceParam, feature.UntilParam, spec.Limit(100, 1000),
-		},
+		Params:  slices.Concat(selectionParams, []spec.Param{spec.Limit(100, 1000)}),
 		Handler: feature.OK(a.listAuditRecords),
 	}, {
 		Pattern: "GET /v1/audit/export", Role: access.Admin, Right: access.RightAuditRead,
 		ID: "exportAuditLog", Tag: "events", Summary: "Download all audit records, one JSON document per line", Command: "audit export FILE",
 		Handler: feature.Handler{Serve: a.exportAuditLog, Responses: spec.OKAs("application/x-ndjson", spec.Text)},
+	}, {
+		Pattern: "GET /v1/audit/csv", Role: access.Admin, Right: access.RightAuditRead,
+		ID: "exportAuditCSV", Tag: "events", Summary: "Download audit records as CSV, each with a description", Command: "audit export FILE --format csv",
+		Details: "It has all records that match, newest first. It has no hashes, so it cannot be verified.",
+		Params:  selectionParams,
+		Handler: feature.Handler{Serve: a.exportCSV, Responses: spec.OKAs("text/csv", spec.Text)},
 	}, {
 		Pattern: "GET /v1/audit/verify", Role: access.Admin, Right: access.RightAuditRead,
 		ID: "verifyAuditLog", Tag: "events", Summary: "Check that no audit record was altered", Command: "audit verify",
@@ -49,35 +62,77 @@ func (a API) Feature() feature.Feature {
 
 // listAuditRecords lists records of the audit log, newest first.
 func (a API) listAuditRecords(r *http.Request) (api.AuditList, error) {
-	q := r.URL.Query()
+	list := api.AuditList{Items: []api.AuditRecord{}}
 	limit, err := httpkit.QueryInt(r, "limit", 100, 1, 1000)
 	if err != nil {
-		return api.AuditList{}, err
+		return list, err
 	}
-	f := audit.Filter{Text: q.Get("text"), Limit: limit}
+	f, err := a.filterOf(r)
+	if err != nil {
+		return list, err
+	}
+	for record, err := range a.records(r, f) {
+		if err != nil {
+			return list, err
+		}
+		if len(list.Items) == limit {
+			list.More = true
+			break
+		}
+		list.Items = append(list.Items, record)
+	}
+	list.OtherLogs = a.otherAuditLogs(f.Before == 0)
+	return list, nil
+}
+
+// filterOf reads all of selectionParams but the filter.
+func (a API) filterOf(r *http.Request) (f audit.Filter, err error) {
+	q := r.URL.Query()
+	f = audit.Filter{Text: q.Get("text"), Describe: newDescriber(a.Routes()).describe}
 	if s := q.Get("before"); s != "" {
 		if f.Before, err = strconv.ParseUint(s, 10, 64); err != nil {
-			return api.AuditList{}, httpkit.Fail(http.StatusBadRequest, "before=%q: want the number of a record", s)
+			return f, httpkit.Fail(http.StatusBadRequest, "before=%q: want the number of a record", s)
 		}
 	}
 	if s := q.Get("refused"); s != "" {
 		if f.Refused, err = strconv.ParseBool(s); err != nil {
-			return api.AuditList{}, httpkit.Fail(http.StatusBadRequest, "refused=%q: want true or false", s)
+			return f, httpkit.Fail(http.StatusBadRequest, "refused=%q: want true or false", s)
 		}
 	}
-	if f.Since, f.Until, err = feature.Bounds(r); err != nil {
-		return api.AuditList{}, err
+	f.Since, f.Until, err = feature.Bounds(r)
+	return f, err
+}
+
+// records yields those that f and the filter of a request choose, newest first.
+func (a API) records(r *http.Request, f audit.Filter) iter.Seq2[api.AuditRecord, error] {
+	filter := feature.TextFilterOf(r, filterFields)
+	return func(yield func(api.AuditRecord, error) bool) {
+		for record, err := range a.auditLogs().Records(r.Context(), f) {
+			record.Change = audit.ChangeText(record)
+			isChosen := err != nil || filter.Matches(fieldsOf(record))
+			if isChosen && !yield(record, err) {
+				return
+			}
+		}
 	}
-	records, err := a.auditLogs().List(f)
-	if err != nil {
-		return api.AuditList{}, err
+}
+
+var filterFields = []string{"who", "what", "about", "from", "status"}
+
+func fieldsOf(r api.AuditRecord) map[string][]string {
+	return map[string][]string{
+		"who":    {r.Actor},
+		"what":   {r.Action},
+		"about":  {r.Target},
+		"from":   {r.From},
+		"status": {strconv.Itoa(r.Status)},
+		"words":  {r.Description, r.Change, r.Manager},
 	}
-	return api.AuditList{Items: append([]api.AuditRecord{}, records...), OtherLogs: a.otherAuditLogs(f.Before == 0)}, nil
 }
 
 // auditReader is one audit log, or those of a group.
 type auditReader interface {
-	List(audit.Filter) ([]api.AuditRecord, error)
+	Records(context.Context, audit.Filter) iter.Seq2[api.AuditRecord, error]
 	Export(io.Writer) error
 	Verify() (api.AuditVerdict, error)
 }
@@ -109,14 +164,17 @@ func (a API) otherAuditLogs(readsCopies bool) string {
 
 // exportAuditLog sends all records as they are stored, oldest first.
 func (a API) exportAuditLog(w http.ResponseWriter, _ *http.Request) error {
-	h := w.Header()
-	h.Set("Content-Type", "application/x-ndjson")
-	h.Set("Content-Disposition", `attachment; filename="binnacle-audit.jsonl"`)
-	h.Set("Cache-Control", "no-store")
-	if others := a.otherAuditLogs(true); others != "" {
-		h.Set("Binnacle-Other-Logs", others)
-	}
+	setDownload(w.Header(), "application/x-ndjson", "binnacle-audit.jsonl", a.otherAuditLogs(true))
 	return a.auditLogs().Export(w)
+}
+
+func setDownload(h http.Header, mediaType, file, otherLogs string) {
+	h.Set("Content-Type", mediaType)
+	h.Set("Content-Disposition", `attachment; filename="`+file+`"`)
+	h.Set("Cache-Control", "no-store")
+	if otherLogs != "" {
+		h.Set("Binnacle-Other-Logs", otherLogs)
+	}
 }
 
 // verifyAuditLog checks the chain of all records.
