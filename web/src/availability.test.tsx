@@ -37,6 +37,29 @@ test.each([
 
 test("a window of 0 days is an error", () => {
   expect(textOf(page("/objectives?window=0d", "operator", {}))).toContain("Enter whole hours from 1h to 90d.");
+  expect(trialPath(new URLSearchParams("target=99&window=0d"))).toBeUndefined();
+});
+
+test.each([
+  ["", "shop (staging)"],
+  ["environment=production", "shop (production)"],
+  ["environment=production&target=99", "shop (staging)"],
+  ["environment=staging&of=shop-production", "shop (production)"],
+])("the form of an objective at ?%s is that of %s", (search, want) => {
+  const member = (environment: string, group: string) => ({
+    environment,
+    group,
+    display_name: `shop (${environment})`,
+  });
+  const production = member("production", "shop-production");
+  const staging = member("staging", "");
+  const data = {
+    [membersPath()]: { items: [production, staging] },
+    [membersPath({ environment: "production" })]: { items: [production] },
+    [membersPath({ environment: "staging" })]: { items: [staging] },
+  };
+  const html = page(`/objectives?${search}`, "operator", data);
+  expect(/data-testid="objective-of".*?<option[^>]* selected[^>]*>([^<]*)/.exec(html)?.[1]).toBe(want);
 });
 
 test("the availability has its outage, its unreported time and the backends' 4xx beside it", () => {

@@ -99,9 +99,10 @@ export function settingOf(draft: Draft): ObjectiveSetting {
   };
 }
 
-/** The trial that a query asks for, if it has a target. */
+/** The trial that a query asks for, if it has a target. The manager would take a window of 0 for its default. */
 export function trialPath(query: URLSearchParams): Path<ObjectiveTrial> | undefined {
-  if (!query.get("target")) return undefined;
-  const params = Object.entries(settingOf(draftOf(query))).map(([key, value]) => [key, String(value)]);
+  const setting = settingOf(draftOf(query));
+  if (!query.get("target") || !setting.window_seconds) return undefined;
+  const params = Object.entries(setting).map(([key, value]) => [key, String(value)]);
   return withParams("/v1/objectives/trial", { ...Object.fromEntries(params), time_zone: localZone() });
 }

@@ -22,7 +22,7 @@ import { type Doing, type Store, useData, useStore } from "../store";
 import { Act, Progress } from "./act";
 import { countColumn, Expenses, Notes, percent, spentColumn } from "./budget";
 import type { Column } from "./column";
-import { useMembers } from "./names";
+import { useChosenGroups, useMembers } from "./names";
 import { Table } from "./table";
 
 const DAYS: Column<BudgetDay>[] = [
@@ -106,10 +106,15 @@ export function ObjectiveForm({ store, now }: { store: Store; now: number }) {
   const [opened] = useState({ values: tried, version: query.get("version") ?? undefined });
   const isChange = opened.version !== undefined;
   const changed = all?.find((o) => isSameObjective(draftOfObjective(o), opened.values));
+  // A blank form follows the service that the view has chosen. The unnamed group is the first service.
+  const isChosen = useChosenGroups(store);
+  const [chosen] = services.flatMap((m) => (isChosen([m.group]) ? [m.group] : [])).toSorted();
+  const isBlank = opened.values.of === "" && opened.values.target === "";
+  const fresh = isBlank && chosen ? { ...opened, values: { ...opened.values, of: chosen } } : opened;
   const latest =
     isChange && all
       ? { values: changed ? draftOfObjective(changed) : opened.values, version: versionOf(changed) }
-      : opened;
+      : fresh;
   const form = useForm(store, "objective", latest, { opened });
   const isKnown = services.some((m) => m.group === form.value.of);
   const draft = isKnown ? form.value : { ...form.value, of: services[0]?.group ?? form.value.of };
