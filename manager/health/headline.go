@@ -135,10 +135,7 @@ func (s *service) isRetired() bool {
 }
 
 func (s *service) name() string {
-	switch {
-	case s.group == binnacle.DefaultGroup && s.isOnly: // Nobody has given these nodes a name.
-		return "The API"
-	case s.seen.NameOf == nil:
+	if s.seen.NameOf == nil {
 		return services.Directory{}.NameOf(s.group)
 	}
 	return s.seen.NameOf(s.group)

@@ -47,6 +47,14 @@ func outageOf(group binnacle.Group) api.Incident {
 	return api.Incident{Key: "incident/a", Severity: api.Critical, Groups: []binnacle.Group{group}, Summary: []api.Phrase{{Text: "GET /a"}}}
 }
 
+// Messages, filters and all other views know the only group by its name too.
+func TestHeadlineNamesTheDefaultGroup(t *testing.T) {
+	only := node("a", func(n *api.Node) { n.Group = binnacle.DefaultGroup })
+	if got := servicesOf(Seen{Nodes: []api.Node{only}}, nil)[0].Name; got != "default" {
+		t.Errorf("got the name %q; want default", got)
+	}
+}
+
 func TestHeadlineOfTheTraffic(t *testing.T) {
 	shop := []api.Node{node("a", ofShop)}
 	with := func(troubles ...api.Trouble) Seen { return Seen{Nodes: shop, Managers: troubles} }
