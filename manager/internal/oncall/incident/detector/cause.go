@@ -82,6 +82,8 @@ type cause struct {
 	least, back   float64 // the lowest rate of the other requests, and the evidence that theirs is as before
 	idle          float64 // seconds without a request
 	spared        float64 // requests since the last harmed one
+	// recovering has the served and the harmed requests of its harmed endpoints since recovery began to rise.
+	recovering harm.Ratio
 
 	reviewed time.Time
 	until    time.Time // the last tick that saw it
@@ -110,6 +112,7 @@ func (c *cause) forget() {
 	c.otherFailures = map[*profile]float64{}
 	c.octaves = map[*profile]harm.Ratio{}
 	c.recovery = 0
+	c.recovering = harm.Ratio{}
 }
 
 func (c *cause) move(to part) {
@@ -165,6 +168,7 @@ func (c *cause) count(p *report, r *row) {
 			c.octaves[r.endpoint] = c.octaves[r.endpoint].Times(octaveDecay).Plus(harm.Ratio{Requests: r.n, Harmed: r.n * float64(r.octave)})
 		}
 	}
+	c.noteRecovering(r, add)
 	c.step = c.step.Plus(add)
 	c.all = c.all.Plus(add)
 	c.heard[p.node] = timerange.Earlier(cmp.Or(c.heard[p.node], p.since), p.since)

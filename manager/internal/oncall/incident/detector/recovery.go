@@ -100,6 +100,7 @@ func (c *cause) follow(g *group, now time.Time) {
 	harmful = max(harmful, c.Usual+(1-c.Usual)/headroomParts)
 	if c.recovery = max(0, c.recovery+step.Evidence(c.Usual, harmful)); c.recovery == 0 && step.Requests > 0 {
 		c.until = now
+		c.recovering = harm.Ratio{}
 		c.last = timerange.Later(c.last, c.relapse)
 		c.assess(g)
 	}
@@ -145,7 +146,26 @@ func (c *cause) hasOnlyUsualLeft(now time.Time, patience float64) bool {
 func (c *cause) isDeserted() bool {
 	hasEndpoints := len(slices.Collect(c.harmedEndpoints)) > 0
 	isOfBackends := c.Symptom.IsClientStatus() || !c.mayBeStrangers()
-	return c.Place.IsGroup() && hasEndpoints && isOfBackends && !c.isServedAgain()
+	return c.Place.IsGroup() && hasEndpoints && isOfBackends && !c.isServedAgain() && !c.hasOnlyStraysLeft()
+}
+
+// noteRecovering adds the requests of a row to those that can show a recovery of the harmed endpoints.
+func (c *cause) noteRecovering(r *row, add harm.Ratio) {
+	sofar := c.subjects[r.endpoint]
+	isOfHarmed := sofar != nil && sofar.Harmed > 0 && !c.isUsualAt(r.endpoint, sofar)
+	isServed := r.symptom == nil || (r.symptom != c.symptom && r.symptom.IsServed())
+	if isOfHarmed && (isServed || add.Harmed > 0) {
+		c.recovering = c.recovering.Plus(add)
+	}
+}
+
+// hasOnlyStraysLeft reports whether the harmed endpoints serve most requests again. Even the last report can have
+// a few harmed ones, as any traffic does.
+func (c *cause) hasOnlyStraysLeft() bool {
+	const minServed = 4
+
+	served := c.recovering.Requests - c.recovering.Harmed
+	return served >= minServed && c.recovering.Share() < c.Share/2
 }
 
 // mayBeStrangers reports whether a cause's rejections can go on without harm. Those of a consumer can only
