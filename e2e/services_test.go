@@ -101,7 +101,7 @@ var unlisted = map[string][]string{
 		"/v1/backends/{id}", "/v1/consumers/export", "/v1/deploys/history", "/v1/events/stream", "/v1/objectives/budget", "/v1/objectives/trial",
 	},
 	"it is about the cluster or its managers": {
-		"/v1/audit", "/v1/audit/export", "/v1/audit/verify", "/v1/backup", "/v1/cluster", "/v1/cluster-key", "/v1/license",
+		"/v1/audit", "/v1/audit/csv", "/v1/audit/export", "/v1/audit/verify", "/v1/backup", "/v1/cluster", "/v1/cluster-key", "/v1/license",
 		"/v1/license/simulate", "/v1/managers", "/v1/me", "/v1/openapi.json", "/v1/reasons", "/v1/schema/config", "/v1/sessions",
 		"/v1/alert-settings", "/v1/receivers", "/v1/settings", "/v1/setup", "/v1/tokens",
 	},

@@ -82,7 +82,7 @@ func TestAFilterSearchesTheWholeAuditLog(t *testing.T) {
 	if err != nil || !hasMark || len(rows) != 1+beyondAPage {
 		t.Fatalf("the CSV has %d lines, %v; want a byte order mark, a header and %d records", len(rows), err, beyondAPage)
 	}
-	if oldest := rows[len(rows)-1]; oldest[1] != "'=Zoë" || oldest[8] != "'=Zoë drained node gw-0." {
+	if oldest := rows[len(rows)-1]; oldest[1] != "'=Zoë" || oldest[7] != "'=Zoë drained node gw-0." {
 		t.Errorf("the oldest record is %q; want it in words, as text", oldest)
 	}
 }
