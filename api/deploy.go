@@ -107,6 +107,10 @@ type DeploySeen struct {
 	After      DeployTraffic `json:"after"`
 	AfterSince time.Time     `json:"after_since,omitzero"`
 	AfterUntil time.Time     `json:"after_until,omitzero"`
+	// BeforeSeconds and AfterSeconds are the parts of those times in which the processes ran and were seen. A rate
+	// divides by them. Verdicts up to 0.9 lack them.
+	BeforeSeconds float64 `json:"before_seconds,omitempty"`
+	AfterSeconds  float64 `json:"after_seconds,omitempty"`
 	// UsualEndpoints counts the endpoints that had requests before, and CalledEndpoints those of them that had some after.
 	UsualEndpoints  int `json:"usual_endpoints"`
 	CalledEndpoints int `json:"called_endpoints"`

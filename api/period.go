@@ -1,6 +1,7 @@
 package api
 
 import (
+	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -29,6 +30,16 @@ type UsageGap struct {
 	Stops int `json:"stops,omitempty"`
 	// Groups lists the groups of those stops. It is a pointer so that gaps stay comparable.
 	Groups *[]binnacle.Group `json:"groups,omitempty"`
+}
+
+// Concerns reports whether the gap can lack requests of a group. The first service has the empty group, which only
+// the gap of one node names.
+func (g UsageGap) Concerns(group binnacle.Group) bool {
+	if g.Groups != nil {
+		return slices.Contains(*g.Groups, group)
+	}
+	isOfAnyGateway := g.Group == "" && g.Node == ""
+	return isOfAnyGateway || g.Group == group
 }
 
 // GapCause says why reports are missing.
@@ -83,6 +94,8 @@ type Period struct {
 	Until time.Time `json:"until"`
 	// IncompleteSince is the start of the first gap.
 	IncompleteSince time.Time `json:"incomplete_since,omitzero"`
+	// Certainty is set if a gap concerns the counts of a service. Those of consumers have only their finality.
+	Certainty Certainty `json:"certainty,omitempty"`
 	Finality
 }
 

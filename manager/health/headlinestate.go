@@ -80,13 +80,6 @@ func (s *service) minuteOf(list *api.TrafficList) *api.LastMinute {
 
 // lacksCounts reports whether some requests of the service may be missing. The gap of another service is none of its own.
 func (s *service) lacksCounts(list *api.TrafficList) bool {
-	return !list.ReportedUntil.IsZero() || list.MoreGaps > 0 || slices.ContainsFunc(list.Gaps, s.hasGap)
-}
-
-func (s *service) hasGap(g api.UsageGap) bool {
-	if g.Groups != nil {
-		return slices.Contains(*g.Groups, s.group)
-	}
-	isOfAnyGateway := g.Group == "" && g.Node == ""
-	return isOfAnyGateway || g.Group == s.group
+	isOwn := func(g api.UsageGap) bool { return g.Concerns(s.group) }
+	return !list.ReportedUntil.IsZero() || list.MoreGaps > 0 || slices.ContainsFunc(list.Gaps, isOwn)
 }

@@ -270,6 +270,8 @@ export interface Availability {
   until: string;
   /** `incomplete_since` is the start of the first gap. */
   incomplete_since?: string;
+  /** `certainty` is set if a gap concerns the counts of a service. Those of consumers have only their finality. */
+  certainty?: Certainty;
   /** `final` says that the range is over and still kept, that no report of it is missing, and that it shares no estimated gap with another range. */
   final: boolean;
   /** `gaps` lists the first 20 times that lack reports. `more_gaps` counts the others. */
@@ -985,6 +987,10 @@ export interface DeploySeen {
   after_since?: string;
   /** `after` is the traffic of the new processes from `after_since` to `after_until`. */
   after_until?: string;
+  /** `before_seconds` and `after_seconds` are the parts of those times in which the processes ran and were seen. A rate divides by them. Verdicts up to 0.9 lack them. */
+  before_seconds?: number;
+  /** `before_seconds` and `after_seconds` are the parts of those times in which the processes ran and were seen. A rate divides by them. Verdicts up to 0.9 lack them. */
+  after_seconds?: number;
   /** `usual_endpoints` counts the endpoints that had requests before, and `called_endpoints` those of them that had some after. */
   usual_endpoints: number;
   /** `usual_endpoints` counts the endpoints that had requests before, and `called_endpoints` those of them that had some after. */
@@ -2343,6 +2349,8 @@ export interface ObjectiveTrial {
   until: string;
   /** `incomplete_since` is the start of the first gap. */
   incomplete_since?: string;
+  /** `certainty` is set if a gap concerns the counts of a service. Those of consumers have only their finality. */
+  certainty?: Certainty;
   /** `final` says that the range is over and still kept, that no report of it is missing, and that it shares no estimated gap with another range. */
   final: boolean;
   /** `gaps` lists the first 20 times that lack reports. `more_gaps` counts the others. */
@@ -2424,6 +2432,8 @@ export interface PeriodBudget {
   until: string;
   /** `incomplete_since` is the start of the first gap. */
   incomplete_since?: string;
+  /** `certainty` is set if a gap concerns the counts of a service. Those of consumers have only their finality. */
+  certainty?: Certainty;
   /** `final` says that the range is over and still kept, that no report of it is missing, and that it shares no estimated gap with another range. */
   final: boolean;
   /** `gaps` lists the first 20 times that lack reports. `more_gaps` counts the others. */

@@ -12,9 +12,11 @@ import (
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser/posrange"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/krakend"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
@@ -26,7 +28,9 @@ const maxListed = 40
 // A side is all that the old processes have served before a deploy, or the new ones since.
 type side struct {
 	since, until time.Time
-	rows         map[string]*tally.Row
+	// seen is the part of that time in which its processes ran and reported.
+	seen time.Duration
+	rows map[string]*tally.Row
 }
 
 func (s *side) add(rows map[string]*tally.Row, from, to time.Time) {
@@ -38,6 +42,17 @@ func (s *side) add(rows map[string]*tally.Row, from, to time.Time) {
 	for endpoint, row := range rows {
 		s.rows[endpoint] = addRows(s.rows[endpoint], row)
 	}
+}
+
+// reportedTime returns for how long any of some processes with certain names has reported between two times.
+func reportedTime(some []*process, names []binnacle.NodeID, from, to time.Time) time.Duration {
+	var spans []timerange.Span
+	for _, p := range some {
+		if slices.Contains(names, p.Node) {
+			spans = append(spans, timerange.Span{Since: timerange.Later(p.Start, from), Until: timerange.Earlier(p.Newest, to)})
+		}
+	}
+	return timerange.Union(spans...).Length()
 }
 
 // total returns the sum of all endpoints.
@@ -84,6 +99,7 @@ func (t *trial) seen() *api.DeploySeen {
 	s := &api.DeploySeen{
 		Before: trafficOf(before), BeforeSince: t.served.since, BeforeUntil: t.served.until,
 		After: trafficOf(after), AfterSince: t.serving.since, AfterUntil: t.serving.until,
+		BeforeSeconds: t.served.seen.Seconds(), AfterSeconds: t.serving.seen.Seconds(),
 	}
 	for _, endpoint := range slices.Sorted(maps.Keys(t.names)) {
 		e := api.DeployEndpoint{

@@ -5,6 +5,7 @@ import (
 	"math"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -55,6 +56,28 @@ func TestAThinVerdictSaysWhatItSaw(t *testing.T) {
 			t.Errorf("got %q; want it to match %q", s.Text, want)
 		}
 	})
+}
+
+func TestARateOfADeployDividesByTheTimeThatWasSeen(t *testing.T) {
+	for _, secondOfStep := range []int{1, 5, 9} {
+		synctest.Test(t, func(t *testing.T) {
+			const perSecond = 5
+			w := newWorld(t, 1)
+			w.clients = func() []request { return slices.Repeat([]request{{checkout, http.StatusOK, 0.03}}, perSecond) }
+			w.startManager()
+			defer w.stopManager()
+			w.add(1, v1)
+			w.play(180 + secondOfStep)
+			w.recreate(build{version: "v2"})
+			w.awaitVerdict()
+
+			s := w.deploys()[0].Seen
+			before, after := s.Before.Requests/s.BeforeSeconds, s.After.Requests/s.AfterSeconds
+			if isRight := math.Abs(before-perSecond) < 0.1 && math.Abs(after-perSecond) < 0.1; !isRight {
+				t.Errorf("a deploy in second %d: got %.2f and %.2f requests a second; want %d", secondOfStep, before, after, perSecond)
+			}
+		})
+	}
 }
 
 func TestBeforeHoldsOnlyTheReplacedVersion(t *testing.T) {

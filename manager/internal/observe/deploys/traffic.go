@@ -223,11 +223,12 @@ func (t *trial) readBaseline(ctx context.Context, r tally.Reader, f *fleet) ([]l
 		if len(names) == 0 {
 			continue
 		}
-		looks = append(looks, look{from, rows})
+		l := look{from, rows, reportedTime(slices.Concat(old, heirs), names, from, from.Add(t.look))}
+		looks = append(looks, l)
 		isCold := func(p *process) bool { return p.Start.Before(from.Add(t.look)) && from.Sub(p.Start) < warmUp }
 		isLast := end.Sub(from) <= lastLooks*t.look // These show the faults that the old processes share.
 		if isLast || !slices.ContainsFunc(old, isCold) {
-			warmLooks = append(warmLooks, look{from, rows})
+			warmLooks = append(warmLooks, l)
 		}
 	}
 	if len(warmLooks) > lastLooks {
@@ -240,6 +241,8 @@ func (t *trial) readBaseline(ctx context.Context, r tally.Reader, f *fleet) ([]l
 type look struct {
 	from time.Time
 	rows map[string]*tally.Row
+	// seen is the part of it in which its processes have reported.
+	seen time.Duration
 }
 
 // hidesDeploy reports whether the process of a name may be two, one on either side of a deploy. A restarted manager
@@ -252,6 +255,7 @@ func (f *fleet) hidesDeploy(name binnacle.NodeID, started time.Time) bool {
 func (t *trial) setBefore(looks []look) {
 	for _, l := range looks {
 		t.served.add(l.rows, l.from, l.from.Add(t.look))
+		t.served.seen += l.seen
 	}
 	for endpoint, row := range t.served.rows {
 		if isEndpoint(endpoint) && row.Latency != nil && row.Requests() >= minTimed && !t.wasBroken(row) {
@@ -296,6 +300,7 @@ func (t *trial) readLook(ctx context.Context, r tally.Reader, f *fleet) error {
 	for _, rows := range newRows {
 		t.serving.add(rows, from, to)
 	}
+	t.serving.seen += reportedTime(slices.Concat(warm, cold), slices.Concat(f.namesOf(warm, from, to), f.namesOf(cold, from, to)), from, to)
 	t.old = append(t.old, old)
 	t.new = append(t.new, fresh)
 	t.read = to

@@ -31,9 +31,9 @@ func qualifyRow(row *api.TrafficRow, list *api.TrafficList, hasGroup bool) {
 	}
 
 	concernsRow := func(g api.UsageGap) bool {
-		overlaps := g.Since.Before(until) && !g.Until.Before(since)
+		overlaps := g.Since.Before(until) && (g.Until.After(since) || g.Since.Equal(since))
 		ofOtherNode := row.Node != "" && g.Node != "" && g.Node != row.Node
-		ofOtherGroup := hasGroup && !isOfGroup(g, row)
+		ofOtherGroup := hasGroup && !g.Concerns(row.Group)
 		return overlaps && !ofOtherNode && !ofOtherGroup
 	}
 	for _, g := range gapsOf(list) {
@@ -41,16 +41,6 @@ func qualifyRow(row *api.TrafficRow, list *api.TrafficList, hasGroup bool) {
 			row.Certainty = withGap(row.Certainty, g.Cause)
 		}
 	}
-}
-
-// isOfGroup reports whether a gap can lack requests of the group of a row. The first service has the empty group, so
-// only a gap of one node names that.
-func isOfGroup(g api.UsageGap, row *api.TrafficRow) bool {
-	if g.Groups != nil {
-		return slices.Contains(*g.Groups, row.Group)
-	}
-	isOfAll := g.Group == "" && g.Node == ""
-	return isOfAll || g.Group == row.Group
 }
 
 // gapsOf returns the gaps of a list, and one of all gateways for those that it does not list.

@@ -74,8 +74,12 @@ func (r Reader) GapsOf(g binnacle.Group, since, until, lateSince time.Time) api.
 	asked.Group = filter.OfGroup(g)
 	r.forCaller = true
 	isEstimate := r.addGaps(&list, tally.Reader{Metrics: r.Metrics}, &asked)
+	var certainty api.Certainty
+	for _, gap := range gapsOf(&list) {
+		certainty = withGap(certainty, gap.Cause)
+	}
 	return api.Period{
-		Since: since.UTC(), Until: until.UTC(), IncompleteSince: list.IncompleteSince.UTC(),
+		Since: since.UTC(), Until: until.UTC(), IncompleteSince: list.IncompleteSince.UTC(), Certainty: certainty,
 		Finality: api.Finality{Final: !isEstimate && list.IncompleteSince.IsZero(), Gaps: list.Gaps, MoreGaps: list.MoreGaps},
 	}
 }
