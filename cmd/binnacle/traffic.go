@@ -250,7 +250,7 @@ func printLimits(stderr io.Writer, q api.TrafficQuery, list api.TrafficList, wit
 		warnings = append(warnings, "the range is not over, so the counts end at "+at(list.Until))
 	}
 	if !list.DataSince.IsZero() && (within.since != "" || within.until != "") {
-		warnings = append(warnings, "the range begins before the first data, which is the export of "+at(list.DataSince)+"; rates count the time before as idle")
+		warnings = append(warnings, "the range begins before the first data, which is the export of "+at(list.DataSince))
 	}
 	if !list.IncompleteSince.IsZero() {
 		warnings = append(warnings, "the counts from "+at(list.IncompleteSince)+" on are incomplete")
@@ -313,10 +313,16 @@ func printTraffic(w io.Writer, list api.TrafficList, names nodeNames) {
 			printf(w, "%s\t", keyOfRow(r).cell(column, names))
 		}
 		latency := &api.Activity{Latency: r.Latency}
-		printf(w, "%d\t%s\t%s\t%s\t%s\t%s\t%s", r.Requests, perSecondText(r.RequestsPerSecond), shareOf(r.Failures, r.Requests), shareOf(r.Errors, r.Requests),
+		doubt := doubtMark(r.Certainty)
+		printf(w, "%s%d\t%s\t%s\t%s\t%s\t%s\t%s", doubt, r.Requests, doubt+perSecondText(r.RequestsPerSecond), shareOf(r.Failures, r.Requests), shareOf(r.Errors, r.Requests),
 			quantile(latency, 50), p99(latency), topReasons(r.Reasons))
 		last.endRow(w, r.DisplayName)
 	}
+}
+
+// doubtMark stands before a count that is not exact. It has no space, so that a table keeps its columns.
+func doubtMark(c api.Certainty) string {
+	return map[api.Certainty]string{api.AtLeast: "≥", api.About: "~"}[c]
 }
 
 // shareOf prints n as a percentage of all. A backend's failures include calls that were not made; see api.TrafficRow.

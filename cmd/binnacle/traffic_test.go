@@ -38,11 +38,18 @@ func TestTraffic(t *testing.T) {
 		case q.Get("route") == "/orders":
 			list.Rows = []api.TrafficRow{row("/orders", 20, 9, "backend_status", "failed")}
 			list.Rows[0].Reasons[0].PassedOn = 7
+		case q.Get("route") == "/stopped":
+			list.Rows = []api.TrafficRow{row("/stopped", 30, 0, "role", "rejected")}
+			list.Rows[0].Certainty = api.AtLeast
+			list.Rows[0].Latency = &api.Latency{P50: 0.005, P50Range: api.DurationRange{Max: 0.01}}
 		case q.Has("reason"), q.Get("revision") == "0":
 		case back == 0:
 			list.Rows = []api.TrafficRow{row("/a", 100, 10, "role", "rejected"), row("/b", 20, 5, "breaker_open", "failed")}
 		case back == 30*time.Minute:
 			list.Rows = []api.TrafficRow{row("/a", 99, 10, "role", "rejected"), row("/gone", 50, 1, "dns", "failed")}
+		case back == 2*time.Hour:
+			list.Partial = true
+			list.Rows = []api.TrafficRow{row("/a", 26, 0, "role", "rejected")}
 		case back == 7*24*time.Hour: // only hours are kept
 			if list.Until = list.Until.Truncate(time.Hour); list.Until.After(list.Since) {
 				list.Rows = []api.TrafficRow{row("/a", 200, 8, "role", "rejected")}
@@ -71,6 +78,10 @@ func TestTraffic(t *testing.T) {
 	f("--consumer acme --status 401 --revision 2 --reason role --endpoint /a", 0, "/a 3 0 0 3 0")
 	f("--compare before", 0, "REASONS g GET /gone 0 (-50) 0 (-49) 0 0 0 (-1) – – – g GET /b 20 (+20) 15 (+15) 0 0 5 (+5) – – 5 x g GET /a 100 (+1)")
 	f("--compare last-week", 0, "/a 100 90 (-6) 0 10 (+6) 0")
+	f("--compare 2h", 0, "/a 100 (was ≥26)")
+	f("--compare 2h", 0, "The earlier range is only partly stored")
+	f("--by endpoint --route /stopped", 0, "/stopped ≥30 ≥30 ≥0")
+	f("--route /stopped --export csv", 0, ",at_least,,0.010000,,,,")
 	f("--compare 1w", 0, "scales its counts")
 	f("--compare yesterday", 0, "No requests are stored")
 	f("--compare before -o json", 0, `"before": { "by": "endpoint", "since": "2026-03-10T11:30:00Z"`)

@@ -159,6 +159,10 @@ func (b breakdown) notes() []string {
 		switch {
 		case len(b.Before.Rows) == 0:
 			notes = append(notes, "No requests are stored of the earlier range.")
+		case b.Before.Partial:
+			notes = append(notes, "The earlier range is only partly stored, so the table gives its counts in place of a change.")
+		case b.Partial:
+			notes = append(notes, "This range is only partly stored, so the table gives the earlier counts in place of a change.")
 		case b.scale() != 1:
 			notes = append(notes, "The stored steps give the earlier range another length, so the table scales its counts.")
 		}
@@ -232,6 +236,20 @@ func (b breakdown) change(m measure, p *rowPair) float64 {
 	return m.of(p.now) - math.Round(m.of(p.before)*b.scale())
 }
 
+// isComparable reports whether the difference of two counts is a change of the traffic, and not of what is stored.
+func (b breakdown) isComparable() bool { return b.Before == nil || !b.Partial && !b.Before.Partial }
+
+// earlierCount prints the count of the earlier range.
+func (b breakdown) earlierCount(m measure, p *rowPair) string {
+	certainty := p.before.Certainty
+	if b.Before.Partial && len(b.Before.Rows) == 0 {
+		return "unknown"
+	} else if b.Before.Partial {
+		certainty = cmp.Or(certainty, api.AtLeast)
+	}
+	return doubtMark(certainty) + m.text(m.of(p.before))
+}
+
 // figure is a cell such as "120 (+20)".
 func (b breakdown) figure(m measure, p *rowPair) string {
 	text := m.text(m.of(p.now))
@@ -248,6 +266,12 @@ func (b breakdown) figure(m measure, p *rowPair) string {
 		case isRange:
 			return now
 		}
+	}
+	if !m.isLatency {
+		text = doubtMark(p.now.Certainty) + text
+	}
+	if !m.isLatency && !b.isComparable() {
+		return text + " (was " + b.earlierCount(m, p) + ")"
 	}
 	switch change := b.change(m, p); {
 	case change > 0:

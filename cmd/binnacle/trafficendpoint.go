@@ -82,8 +82,9 @@ func noteLeftOut(cmd *cobra.Command, what string, err error) {
 
 func printEndpointTraffic(w io.Writer, e endpointTraffic, during string, names nodeNames) {
 	printf(w, "endpoint\t%s %s\ngroup\t%s\n", e.Method, e.Route, cmp.Or(string(e.Group), dash))
-	printf(w, "requests\t%d %s, %s\n", e.Requests, during, perSecondText(e.RequestsPerSecond))
-	printf(w, "failures\t%d, %s\nstatus codes\t%s\n", e.Failures, shareOf(e.Failures, e.Requests), statusesText(e.Statuses))
+	doubt := doubtMark(e.Certainty)
+	printf(w, "requests\t%s%d %s, %s\n", doubt, e.Requests, during, doubt+perSecondText(e.RequestsPerSecond))
+	printf(w, "failures\t%s%d, %s\nstatus codes\t%s\n", doubt, e.Failures, shareOf(e.Failures, e.Requests), statusesText(e.Statuses))
 	printf(w, "results\t%s\n", resultsText(e.Reasons))
 	if l := e.Latency; l != nil {
 		printf(w, "latency\tp50 %s, p95 %s, p99 %s\n", p50Text(l), p95Text(l), p99Text(l))

@@ -224,7 +224,7 @@ func (r *report) writeCSV(to io.Writer, names nodeNames) error {
 		return text
 	}
 	w := bufio.NewWriter(to)
-	fmt.Fprint(w, sheet.Line("since,until,consumer,group,method,route,node,node_name,revision,backend,status,reason", sheet.FigureColumns, "incomplete_since,service"))
+	fmt.Fprint(w, sheet.Line("since,until,consumer,group,method,route,node,node_name,revision,backend,status,reason", sheet.FigureColumns, "incomplete_since,service", doubtColumns))
 	for _, row := range r.Rows {
 		kinds := map[reason.Kind]uint64{}
 		for _, c := range row.Reasons {
@@ -239,7 +239,27 @@ func (r *report) writeCSV(to io.Writer, names nodeNames) error {
 			[]string{sheet.Text(string(row.Backend)), ifGrouped("STATUS", strconv.Itoa(row.Status)), sheet.Text(row.Reason)},
 			sheet.Figures(r.withUnfinishedCalls(row).Requests, kinds, row.Latency),
 			[]string{sheet.Time(r.IncompleteSince.In(r.zone)), sheet.Text(row.DisplayName)},
+			doubtCells(row),
 		)...))
 	}
 	return w.Flush()
+}
+
+// doubtColumns names the cells of doubtCells.
+const doubtColumns = "certainty,p50_min_seconds,p50_max_seconds,p95_min_seconds,p95_max_seconds,p99_min_seconds,p99_max_seconds"
+
+// doubtCells returns the certainty of a row's counts, and the bounds of the quantiles that are known only as ranges.
+func doubtCells(row api.TrafficRow) []string {
+	cells := []string{cmp.Or(string(row.Certainty), "exact")}
+	l := cmp.Or(row.Latency, new(api.Latency))
+	for _, within := range []api.DurationRange{l.P50Range, l.P95Range, l.P99Range} {
+		for _, bound := range []float64{within.Min, within.Max} {
+			cell := ""
+			if bound > 0 {
+				cell = fmt.Sprintf("%.6f", bound)
+			}
+			cells = append(cells, cell)
+		}
+	}
+	return cells
 }

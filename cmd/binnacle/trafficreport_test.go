@@ -58,7 +58,7 @@ func TestReportCountsEachRequestOnce(t *testing.T) {
 		{day, "--month 2024-10 --step 1h --time-zone UTC", 31, "2024-10-01T00:00:00Z,2024-10-02T00:00:00Z", false},
 	} {
 		code, out := commandLine(t, steadyManager(t, c.stored), "traffic --export csv "+c.args)
-		warnings, table, _ := strings.Cut(out, ",incomplete_since,service ")
+		warnings, table, _ := strings.Cut(out, ","+doubtColumns+" ")
 		rows := strings.Fields(table)
 		if code != 0 || len(rows) != c.rows || !strings.Contains(table, c.oneRow) || strings.Contains(warnings, "stored steps") == c.fits {
 			t.Fatalf("%+v: got %d, %d rows: %s", c, code, len(rows), out)
