@@ -19,6 +19,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/auth/redact"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
@@ -103,7 +104,7 @@ func newTraces(conn *connection) *cobra.Command {
 	var minDuration time.Duration
 	var limit int
 	var failed bool
-	var tags []string
+	var tags, environments []string
 	var within rangeFlags
 	cmd := &cobra.Command{
 		Use:   "traces",
@@ -115,7 +116,7 @@ reason, use binnacle requests.`,
 		Example: "  binnacle traces --errors --since 10m\n  binnacle traces --operation 'GET /users/{id}' --min-duration 500ms",
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			q := url.Values{"service": {service}, "limit": {strconv.Itoa(limit)}}
+			q := url.Values{"service": {service}, "environment": environments, "limit": {strconv.Itoa(limit)}}
 			if err := setTraceRange(q, within, lookback, cmd.Flags().Changed("lookback")); err != nil {
 				return err
 			}
@@ -141,7 +142,8 @@ reason, use binnacle requests.`,
 					if err != nil {
 						return err
 					}
-					if !slices.Contains(services, service) { // a supervised KrakenD has a name of its own
+					// A supervised KrakenD has a name of its own, and so can the gateways of an environment.
+					if !slices.Contains(services, service) || len(environments) > 0 {
 						q.Del("service")
 						q.Set("excludeService", binnacle.ServiceManager)
 					}
@@ -160,6 +162,7 @@ reason, use binnacle requests.`,
 	}
 	f := cmd.Flags()
 	f.StringVar(&service, "service", binnacle.ServiceGateway, "`NAME` of the service (binnacle traces services lists them)")
+	f.StringArrayVar(&environments, filter.Environment, nil, selectionUsage[filter.Environment]+"; may be repeated")
 	f.StringVar(&operation, "operation", "", "only traces with a span of this `NAME`")
 	f.StringVar(&lookback, "lookback", "1h", "how far back to search (`DURATION`, such as 10m or 2d)")
 	within.register(f, "1h before --until")

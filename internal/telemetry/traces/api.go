@@ -3,6 +3,7 @@ package traces
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"time"
 
@@ -33,9 +34,9 @@ type apiStore struct{ *Store }
 func (r apiStore) Find(ctx context.Context, q Query) (jaegerapi.Answer, error) {
 	found, left, err := r.search(ctx, q)
 	if err == nil && left.scan && len(found) == 0 {
-		err = errNothingFound
+		err = fmt.Errorf("nothing was found before the search stopped%s, after %d spans: %w", left.where(), maxScan, jaegerapi.ErrTooMuch)
 	}
-	return jaegerapi.Answer{Traces: found, Warnings: left.warnings(r.o)}, err
+	return jaegerapi.Answer{Traces: found, Warnings: left.warnings(r.o), StoppedAt: left.at}, err
 }
 
 func (r apiStore) ByID(ctx context.Context, ids []pcommon.TraceID, start, end time.Time) (jaegerapi.Answer, error) {

@@ -16,6 +16,8 @@ type newest struct {
 	starts map[pcommon.TraceID]uint64
 	floor  uint64 // the oldest start among them, once limit traces are known
 	grown  bool   // since floor was found
+	// unread is the newest start in the block at which the search gave up, or 0.
+	unread uint64
 }
 
 func newNewest(limit int) *newest {

@@ -24,22 +24,29 @@ const (
 	maxAnswerSpans = 200_000
 )
 
-// errNothingFound answers a search that gave up before it found anything.
-var errNothingFound = fmt.Errorf("nothing found in the newest %d spans: %w", maxScan, jaegerapi.ErrTooMuch)
-
 // truncation says what an answer leaves out.
 type truncation struct {
 	scan  bool // spans older than the newest maxScan
 	spans bool // traces that would make it more than maxAnswerSpans
+	// at is the time before which a search may lack traces. It is zero for a lookup by ids.
+	at time.Time
+}
+
+// where returns the words that say where a search has stopped, or "".
+func (c truncation) where() string {
+	if c.at.IsZero() {
+		return ""
+	}
+	return " at " + jaegerapi.StopText(c.at)
 }
 
 // warnings explains the truncation to the user.
 func (c truncation) warnings(o Options) (out []string) {
 	if c.scan {
-		out = append(out, fmt.Sprintf("the search stopped after %d spans: older traces may be missing; use a shorter range", maxScan))
+		out = append(out, fmt.Sprintf("the search stopped%s, after %d spans: older traces may be missing; end the range there", c.where(), maxScan))
 	}
 	if c.spans {
-		out = append(out, fmt.Sprintf("the response reached its limit of %d spans: older traces are missing; request fewer traces", o.maxAnswerSpans))
+		out = append(out, fmt.Sprintf("the response reached its limit of %d spans%s: older traces are missing; request fewer traces", o.maxAnswerSpans, c.where()))
 	}
 	return out
 }
@@ -77,7 +84,14 @@ func (s *Store) search(ctx context.Context, q Query) (found []ptrace.Traces, lef
 	if err != nil {
 		return nil, left, fmt.Errorf("search traces: %w", err)
 	}
-	found, left.spans, err = s.traceAll(ctx, best.ids(), anyTime)
+	ids := best.ids()
+	found, left.spans, err = s.traceAll(ctx, ids, anyTime)
+	if left.spans {
+		best.unread = max(best.unread, best.starts[ids[len(found)]])
+	}
+	if best.unread > 0 {
+		left.at = pcommon.Timestamp(best.unread).AsTime()
+	}
 	if left != (truncation{}) {
 		s.meters.truncated.Inc()
 	}

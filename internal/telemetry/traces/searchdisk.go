@@ -45,7 +45,8 @@ func (s *Store) searchPartition(ctx context.Context, p partition, m *block.Match
 		if err != nil {
 			return false, err
 		}
-		if first, last := block.SummaryTimes(v); !m.Overlaps(first, last) || !best.wants(last) {
+		first, last := block.SummaryTimes(v)
+		if !m.Overlaps(first, last) || !best.wants(last) {
 			continue
 		}
 		may, err := index.candidates(seq, v)
@@ -55,7 +56,7 @@ func (s *Store) searchPartition(ctx context.Context, p partition, m *block.Match
 		if may.Empty() {
 			continue
 		}
-		round.blocks = append(round.blocks, searchBlock{seq: seq, may: may})
+		round.blocks = append(round.blocks, searchBlock{seq: seq, may: may, last: last})
 		if len(round.blocks) < parallelism() {
 			continue
 		}
@@ -80,6 +81,7 @@ type searchRound struct {
 type searchBlock struct {
 	seq   uint32
 	may   block.RowSet
+	last  uint64 // the newest start of its spans
 	spans int
 	found *newest
 }
@@ -104,6 +106,7 @@ func (r *searchRound) run(ctx context.Context) (truncated bool, err error) {
 	}
 	for _, b := range r.blocks {
 		if *r.scanned += b.spans; *r.scanned > maxScan {
+			r.best.unread = b.last
 			return true, nil
 		}
 		if b.found != nil {

@@ -644,6 +644,9 @@ func TestSearchOfLongTraces(t *testing.T) {
 	if err != nil || len(found) != 2 || !left.spans {
 		t.Fatalf("%d traces, %+v, %v; want 2 of 5, and to be told", len(found), left, err)
 	}
+	if want := base.Add(3 * time.Second); !left.at.Equal(want) {
+		t.Errorf("it has stopped at %v; want %v", left.at, want)
+	}
 	for i, want := range []byte{5, 4} {
 		if id := found[i].ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0).TraceID(); id != traceID(want) || found[i].SpanCount() != 20 {
 			t.Errorf("trace %d is %s of %d spans; want %d, the newest first, of 20", i, id, found[i].SpanCount(), want)

@@ -38,7 +38,12 @@ type Answer struct {
 	Traces []ptrace.Traces
 	// Warnings say what the answer leaves out, and what to ask for instead.
 	Warnings []string
+	// StoppedAt is set if a search has stopped early. Traces that began before that time may be missing.
+	StoppedAt time.Time
 }
+
+// StopText writes the time at which a search has stopped.
+func StopText(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
 
 // MaxTraces bounds the traces of one answer.
 const MaxTraces = 1500

@@ -93,7 +93,7 @@ func (a *api) getTraces(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	found, err := a.store.Find(r.Context(), q)
+	found, err := findIn(r.Context(), a.store, q, r.Form["environment"])
 	if err != nil {
 		return nil, err
 	}

@@ -33,7 +33,7 @@ func (a API) Feature() feature.Feature {
 	if r := a.Replication; r != nil {
 		promAPI, traceAPI = r.Queries(replication.Metrics, promAPI), r.Queries(replication.Traces, traceAPI)
 	}
-	traceAPI = a.scopedTraces(traceAPI)
+	traceAPI = a.selectingGateways(a.scopedTraces(traceAPI))
 	prom := feature.Plain(shared(promAPI))
 	promPath := spec.Path("path", spec.Text, "A path of the Prometheus HTTP API, such as query or query_range.")
 	return feature.Feature{Name: "datasources", Routes: []feature.Route{{
@@ -55,6 +55,7 @@ func (a API) Feature() feature.Feature {
 	}, {
 		Pattern: "GET /jaeger/api/", Role: access.Operator, Right: access.RightTracesRead, Scope: feature.AnyGroup,
 		ID: "getJaeger", Tag: "integrations", Summary: "Call the Jaeger query API, including `v3/`", Command: "traces",
+		Details: "A search at `traces` also takes `environment`, which may be repeated, and `group`. A `-` stands for none.",
 		Params:  []spec.Param{spec.Path("path", spec.Text, "A path of the Jaeger query API, such as services or traces.")},
 		Handler: feature.Handler{Serve: feature.Plain(http.StripPrefix("/jaeger", traceAPI)), Responses: spec.Foreign},
 	}, {

@@ -19,6 +19,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/telemetry/traces/jaegerapi"
 )
 
@@ -60,6 +61,7 @@ func (s Store) Find(ctx context.Context, q jaegerapi.Query) (all jaegerapi.Answe
 		if err != nil {
 			return jaegerapi.Answer{}, err
 		}
+		all.StoppedAt = timerange.Later(all.StoppedAt, a.StoppedAt)
 		all.Warnings = append(all.Warnings, a.Warnings...)
 		all.Traces = newest(append(all.Traces, visible(ctx, a.Traces)...), min(cmp.Or(q.Limit, defaultLimit), jaegerapi.MaxTraces))
 	}
