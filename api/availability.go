@@ -48,7 +48,7 @@ type Caveats struct {
 }
 
 // Outage is the time of a service's critical episodes of failed, abandoned, refused or missing requests, and of its
-// silent gateways. It leaves out pauses, and has overlaps once.
+// silent gateways. It leaves out pauses, and has overlaps once. Its ends are those of export intervals, so it is approximate.
 type Outage struct {
 	Seconds float64 `json:"seconds"`
 	// Planned is the part within a silence or window of at most a day that was saved before the harm began.
@@ -60,7 +60,7 @@ type Outage struct {
 // Unplanned returns the seconds that were not planned.
 func (o Outage) Unplanned() float64 { return o.Seconds - o.Planned }
 
-// String returns a text such as "12m0s (5m0s planned)".
+// String returns a text such as "about 12m0s (5m0s planned)".
 func (o Outage) String() string {
 	text := func(seconds float64) string { return (time.Duration(seconds) * time.Second).String() }
 	var parts []string
@@ -76,10 +76,11 @@ func (o Outage) String() string {
 			parts = append(parts, text(part.seconds)+" "+part.words)
 		}
 	}
+	all := CertaintyOf(o.Seconds > 0, false).Qualify(text(o.Seconds))
 	if parts == nil {
-		return text(o.Seconds)
+		return all
 	}
-	return text(o.Seconds) + " (" + strings.Join(parts, ", ") + ")"
+	return all + " (" + strings.Join(parts, ", ") + ")"
 }
 
 // HarmfulIncident is what an incident has done to one service within a range.
@@ -95,8 +96,9 @@ type HarmfulIncident struct {
 	// Uncounted counts the requests that it has harmed, and that the share does not take for failed: abandoned,
 	// refused and missing ones.
 	Uncounted uint64 `json:"uncounted"`
-	// Estimated says that the counts are estimates.
+	// Estimated says that the counts are estimates, and AtLeast that they lack the requests of a lost export.
 	Estimated bool `json:"estimated,omitempty"`
+	AtLeast   bool `json:"at_least,omitempty"`
 }
 
 // UsualAbsence is an incident of missing traffic that somebody has declared usual.
@@ -112,7 +114,7 @@ type UsualAbsence struct {
 
 // String returns a sentence for a report.
 func (u UsualAbsence) String() string {
-	const form = "Incident %s (%s, %v) is no outage, because %s has declared it usual."
+	const form = "Incident %s (%s, about %v) is no outage, because %s has declared it usual."
 
 	return fmt.Sprintf(form, u.ID, u.Title, time.Duration(u.Seconds)*time.Second, cmp.Or(u.By, "an operator"))
 }

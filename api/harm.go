@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/report/words"
@@ -34,6 +35,42 @@ var harmKinds = []HarmKind{
 	HarmFailed, HarmIncomplete, HarmUnanswered, HarmRejected, HarmClientError, HarmRedirected, HarmEmpty, HarmSlow, HarmMissing,
 }
 
+// IsKnown reports whether k is one of the kinds.
+func (k HarmKind) IsKnown() bool { return slices.Contains(harmKinds, k) }
+
+// noun returns what a request of a kind is called. The empty kind stands for any.
+func (k HarmKind) noun() string {
+	nouns := map[HarmKind]string{
+		"": "affected request", HarmClientError: "client error", HarmEmpty: "empty response", HarmIncomplete: "incomplete response",
+	}
+	return cmp.Or(nouns[k], string(k)+" request")
+}
+
+// NewHarmCount returns a count with its name. One of missing requests is always an estimate.
+func NewHarmCount(kind HarmKind, n uint64, certainty Certainty) HarmCount {
+	if kind == HarmMissing {
+		certainty = About
+	}
+	noun := kind.noun()
+	return HarmCount{Kind: kind, Name: strings.ToUpper(noun[:1]) + noun[1:] + "s", Requests: n, Certainty: certainty}
+}
+
+// CertaintyOf returns that of a count which can be an estimate, and can lack requests.
+func CertaintyOf(estimated, atLeast bool) Certainty {
+	switch {
+	case estimated:
+		return About
+	case atLeast:
+		return AtLeast
+	}
+	return ""
+}
+
+// Qualify returns the text of a figure with a certainty, such as "at least 140".
+func (c Certainty) Qualify(figure string) string {
+	return map[Certainty]string{About: "about ", AtLeast: "at least "}[c] + figure
+}
+
 // HarmCounts counts harmed requests by their kind. It has no zeros.
 type HarmCounts map[HarmKind]uint64
 
@@ -43,6 +80,11 @@ func (c HarmCounts) Total() (n uint64) {
 		n += count
 	}
 	return n
+}
+
+// Kinds returns those with requests, in the order in which they are told.
+func (c HarmCounts) Kinds() []HarmKind {
+	return slices.DeleteFunc(slices.Clone(harmKinds), func(kind HarmKind) bool { return c[kind] == 0 })
 }
 
 // Plus returns the sum of two counts. It is nil if both are empty.
@@ -61,18 +103,11 @@ func (c HarmCounts) Plus(other HarmCounts) (sum HarmCounts) {
 // String returns a text such as "140 failed requests and 234 slow requests".
 func (c HarmCounts) String() string { return words.And(c.phrases("")) }
 
-// phrases returns one for each kind. All but that of missing requests begin with a qualifier, such as "about ".
-func (c HarmCounts) phrases(qualifier string) (list []string) {
-	nouns := map[HarmKind]string{HarmClientError: "client error", HarmEmpty: "empty response", HarmIncomplete: "incomplete response"}
-	for _, kind := range harmKinds {
-		text := words.Count(c[kind], cmp.Or(nouns[kind], string(kind)+" request"))
-		switch {
-		case c[kind] == 0:
-		case kind == HarmMissing:
-			list = append(list, "about "+text)
-		default:
-			list = append(list, qualifier+text)
-		}
+// phrases returns one for each kind.
+func (c HarmCounts) phrases(certainty Certainty) (list []string) {
+	for _, kind := range c.Kinds() {
+		count := NewHarmCount(kind, c[kind], certainty)
+		list = append(list, count.Certainty.Qualify(words.Count(count.Requests, kind.noun())))
 	}
 	return list
 }
@@ -89,27 +124,26 @@ func (i *Incident) AllBackends() []binnacle.BackendID {
 
 // affected counts the requests of an incident. It names their kinds, unless its one episode has said that already.
 func (i *Incident) affected() []string {
-	var qualifier string
-	switch {
-	case i.Estimated:
-		qualifier = "about "
-	case i.AtLeast:
-		qualifier = "at least "
-	}
+	certainty := CertaintyOf(i.Estimated, i.AtLeast)
 	switch {
 	case len(i.Counts) > 1, len(i.Episodes) > 1 && len(i.Counts) > 0:
-		return i.Counts.phrases(qualifier)
+		return i.Counts.phrases(certainty)
 	case i.Requests == 0:
 		return nil
 	case i.Kind == IncidentNoTraffic:
 		return HarmCounts{HarmMissing: i.Requests}.phrases("")
 	}
-	return []string{qualifier + words.Count(i.Requests, "request")}
+	return []string{certainty.Qualify(words.Count(i.Requests, "request"))}
 }
 
 // HarmedRequests returns a text such as "455 requests" or "at least 140 failed requests and at least 234 slow
 // requests". It is empty if there are none.
 func (i *Incident) HarmedRequests() string { return words.And(i.affected()) }
+
+// HarmedRequests returns a text such as "at least 140 failed requests". It is empty if there are none.
+func (e IncidentEpisode) HarmedRequests() string {
+	return words.And(e.Counts.phrases(e.Certainty))
+}
 
 // Harm says in a sentence how many requests and consumers were affected. It may be empty.
 func (i *Incident) Harm() string {

@@ -119,23 +119,13 @@ type Incident struct {
 	Alert string `json:"alert,omitempty"`
 
 	// Link is the path of the view on the page that shows most about it. Examples is the
-	// path of the search for affected requests, if there can be any.
+	// path of the search for requests with its cause, if there can be any. Card links to all affected ones.
 	Link     string `json:"link,omitempty"`
 	Examples string `json:"examples,omitempty"`
 	// DisplayNames has what people call each of Groups, such as "shop (staging)". It is set in responses, and is not stored.
 	DisplayNames []string `json:"display_names,omitempty"`
-	// Card has the texts that lists show beside Title. It is set in responses, and is not stored.
+	// Card is what every view shows beside Title. It is set in responses, and is not stored.
 	Card IncidentCard `json:"card,omitzero"`
-}
-
-// IncidentCard has the parts of what an incident says, for a list.
-type IncidentCard struct {
-	// Cause is that of the incident, after the nodes or the revision to which it is confined.
-	Cause string `json:"cause,omitempty"`
-	// Findings has the further sentences of Summary: about the origin, other episodes, and what to do.
-	Findings []Phrase `json:"findings,omitempty"`
-	// Requests counts those of each kind, as in "140 failed requests and 234 slow requests".
-	Requests string `json:"requests,omitempty"`
 }
 
 // IncidentDeclaration says that somebody has declared the level of an incident usual.
@@ -172,6 +162,10 @@ type IncidentEpisode struct {
 	Failed  uint64 `json:"failed"`
 	Slow    uint64 `json:"slow"`
 	Missing uint64 `json:"missing,omitempty"`
+	// Certainty is set unless its counts are exact.
+	Certainty Certainty `json:"certainty,omitempty"`
+	// Harm has Counts with their doubts and links.
+	Harm []HarmCount `json:"harm,omitempty"`
 	// Announced is when it was found to be another cause or much wider harm. That ends an
 	// acknowledgement, and receivers are told. It is zero for the first episode, and for one that repeats another.
 	Announced time.Time `json:"announced,omitzero"`

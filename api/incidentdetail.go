@@ -11,6 +11,15 @@ import (
 type IncidentDetail struct {
 	Incident
 	IncidentEvidence
+	// BeganWith is set if it, or one of its episodes, has begun with a deploy.
+	BeganWith *IncidentBeginning `json:"began_with,omitempty"`
+}
+
+// IncidentBeginning names the deploy with which some harm has begun.
+type IncidentBeginning struct {
+	Sentence []Phrase `json:"sentence"`
+	// Result is the verdict on the deploy. It is missing until that is final.
+	Result VerdictResult `json:"result,omitempty"`
 }
 
 // IncidentEvidence is what happened around an incident. It is saved a few minutes after the

@@ -49,12 +49,19 @@ type RequestQuery struct {
 	// CallResult is such a list for calls to backends, which are judged by their own statuses. It selects
 	// the requests that made such a call. If the query selects backends, the call must be to one of them.
 	CallResult string
+	// Incident selects the requests that the incident with this id has counted. The default range is then its own.
+	// Harm narrows them to one kind, and Episode to one of its episodes, of which the first is 1.
+	Incident string
+	Harm     HarmKind
+	Episode  int
 }
 
 // RequestList answers GET /v1/requests.
 type RequestList struct {
 	// Items has the newest first.
 	Items []KeptRequest `json:"items"`
+	// StoppedAt is set if the search has stopped early. Requests that began before that time may be missing.
+	StoppedAt time.Time `json:"stopped_at,omitzero"`
 	// Warnings say what the search left out, or why a request may not have been kept.
 	Warnings []string `json:"warnings,omitempty"`
 	// Notices name the values that were interpreted or are unknown.
@@ -109,6 +116,15 @@ type RequestSummary struct {
 	// IsPartial says that the range has too many requests, so that only the newest were read.
 	IsPartial bool `json:"partial,omitempty"`
 	Requests  int  `json:"requests"`
+	// Counted is the number of requests that the counts or the incident have for the query, whether they were traced or
+	// not. It is missing if the counts cannot tell them from others, as by their clients.
+	Counted *uint64 `json:"counted,omitempty"`
+	// Difference says why Requests is not Counted, or why it may be too low if that is missing.
+	Difference string `json:"difference,omitempty"`
+	// TrafficLink is the path on the page with the nearest filters that the counts have. It has no range if the
+	// query ends now. TrafficIsSame says that it selects just the requests of Counted.
+	TrafficLink   string `json:"traffic_link,omitempty"`
+	TrafficIsSame bool   `json:"traffic_is_same,omitempty"`
 	// Latency has exact quantiles of the requests, and Slowest is the longest duration in seconds.
 	Latency *Latency `json:"latency,omitempty"`
 	Slowest float64  `json:"slowest,omitempty"`
@@ -155,6 +171,10 @@ func searchRequests[T filtered](ctx context.Context, c *Client, path string, q R
 	params := map[string]string{
 		"trace_id": q.TraceID, "request_id": q.RequestID, "client": q.Client, "path": q.Path,
 		"kind": q.Kind, "result": q.Result, "call_result": q.CallResult,
+		"incident": q.Incident, "harm": string(q.Harm),
+	}
+	if q.Episode != 0 {
+		params["episode"] = strconv.Itoa(q.Episode)
 	}
 	for name, d := range map[string]time.Duration{"min": q.MinDuration, "max": q.MaxDuration} {
 		if d != 0 {

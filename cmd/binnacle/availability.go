@@ -96,6 +96,8 @@ func periodText(p api.Period, zone *time.Location) string {
 
 func secondsText(seconds float64) string { return (time.Duration(seconds) * time.Second).String() }
 
+func outageText(seconds float64) string { return api.Outage{Seconds: seconds}.String() }
+
 func printAvailability(w io.Writer, all api.AvailabilityList, asked api.Period, zone *time.Location) {
 	list := all.Items
 	switch {
@@ -114,10 +116,10 @@ func printAvailability(w io.Writer, all api.AvailabilityList, asked api.Period, 
 	for _, a := range list {
 		printf(w, "%s\t%s\t%d\t%d\t%s", a.Service, goodText(a.Requests, a.Failed), a.Requests, a.Failed, unreportedText(a.Unreported, a.Caveats))
 		if knowsOutages {
-			printf(w, "\t%s", secondsText(a.Outage.Seconds))
+			printf(w, "\t%s", outageText(a.Outage.Seconds))
 		}
 		if hasPlanned {
-			printf(w, "\t%s\t%s", secondsText(a.Outage.Unplanned()), goodText(a.Requests-a.PlannedFailed, a.Failed-a.PlannedFailed))
+			printf(w, "\t%s\t%s", outageText(a.Outage.Unplanned()), goodText(a.Requests-a.PlannedFailed, a.Failed-a.PlannedFailed))
 		}
 		fmt.Fprintln(w)
 	}
@@ -133,7 +135,7 @@ func printAvailability(w io.Writer, all api.AvailabilityList, asked api.Period, 
 
 func availabilityNotes(a api.Availability, at func(time.Time) string) (notes []string) {
 	if a.Outage != nil && a.Outage.Silent > 0 {
-		notes = append(notes, "For "+secondsText(a.Outage.Silent)+" of the outage no gateway reported, so perhaps only the telemetry was out.")
+		notes = append(notes, "For "+outageText(a.Outage.Silent)+" of the outage no gateway reported, so perhaps only the telemetry was out.")
 	}
 	if a.Uncounted > 0 {
 		notes = append(notes, "Outages harmed "+words.Count(a.Uncounted, "request")+" that the share does not count as failed, such as abandoned, refused or missing ones.")
@@ -159,7 +161,7 @@ func printWorstIncidents(w io.Writer, list []api.Availability, at func(time.Time
 			if in.Outage.Seconds > 0 {
 				outage = in.Outage.String()
 			}
-			count := func(n uint64) string { return countText(n, in.Estimated && n > 0) }
+			count := func(n uint64) string { return countText(n, in.Estimated && n > 0, in.AtLeast && n > 0) }
 			uncounted := count(in.Uncounted)
 			if in.Outage.Silent > 0 {
 				uncounted = "unknown"
@@ -219,7 +221,7 @@ func caveatNotes(c api.Caveats, counts api.ObjectiveCounts, at func(time.Time) s
 	}
 	if c.Backend4xx > 0 {
 		notes = append(notes, fmt.Sprintf("Of the failed requests, %s had a backend's 4xx that the gateway turned into 500. If those counted as good, %s would be.",
-			countText(c.Backend4xx, c.Backend4xxEstimated), goodText(counts.Requests, counts.Bad()-min(c.Backend4xx, counts.Bad()))))
+			countText(c.Backend4xx, c.Backend4xxEstimated, false), goodText(counts.Requests, counts.Bad()-min(c.Backend4xx, counts.Bad()))))
 	}
 	if c.Untimed > 0 {
 		notes = append(notes, fmt.Sprintf("The latency can be judged only from %s on. Before that, other gateways than a stock KrakenD served %s, which count as quick.",

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -139,10 +138,10 @@ func printIncidents(w io.Writer, list []api.Incident, since, until time.Time) {
 	for _, in := range slices.Backward(list) {
 		lasted, requests := "ongoing", dash
 		if !in.Until.IsZero() {
-			lasted = in.Until.Sub(in.Since).Round(time.Second).String()
+			lasted = in.Card.Times.Qualify(in.Until.Sub(in.Since).Round(time.Second).String())
 		}
 		if in.Requests > 0 {
-			requests = strconv.FormatUint(in.Requests, 10)
+			requests = countText(in.Requests, in.Estimated || in.Counts[api.HarmMissing] > 0, in.AtLeast)
 		}
 		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", cmp.Or(in.ID, dash), clock(in.Since), lasted, in.Severity, requests, strings.TrimSpace(in.Sentence(clock)+" "+harm(&in)))
 	}
@@ -151,9 +150,9 @@ func printIncidents(w io.Writer, list []api.Incident, since, until time.Time) {
 // harm says in sentences whom an incident has harmed, how often it has returned, and what keeps it quiet. It may be empty.
 func harm(in *api.Incident) string {
 	var names []string
-	sentences := []string{in.Harm()}
+	sentences := []string{strings.TrimSpace(in.Card.Earlier + " " + in.Harm())}
 	for _, c := range in.Consumers {
-		names = append(names, fmt.Sprintf("%s (%s)", c.Name, countText(c.Requests, c.Estimated)))
+		names = append(names, fmt.Sprintf("%s (%s)", c.Name, countText(c.Requests, c.Estimated, in.AtLeast)))
 	}
 	if len(names) > 0 {
 		sentences = append(sentences, "Worst hit: "+strings.Join(names, ", ")+".")
@@ -184,9 +183,6 @@ func harm(in *api.Incident) string {
 	return strings.TrimSpace(strings.Join(sentences, " "))
 }
 
-func countText(n uint64, estimated bool) string {
-	if estimated {
-		return fmt.Sprint("about ", n)
-	}
-	return fmt.Sprint(n)
+func countText(n uint64, estimated, atLeast bool) string {
+	return api.CertaintyOf(estimated, atLeast).Qualify(fmt.Sprint(n))
 }

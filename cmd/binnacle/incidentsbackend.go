@@ -104,7 +104,7 @@ func outagesOf(list []api.Incident, since, until time.Time) (o outages) {
 func (o outages) String() string {
 	text := "had no outage"
 	if o.down > 0 {
-		text = fmt.Sprintf("was down or failing %s, for %v in all", words.Agree(o.down, "once", words.Count(o.down, "time")), o.lasted.Round(time.Second))
+		text = fmt.Sprintf("was down or failing %s, for about %v in all", words.Agree(o.down, "once", words.Count(o.down, "time")), o.lasted.Round(time.Second))
 	}
 	if o.returns > 0 {
 		text += ", with " + words.Count(o.returns, "pause") + " of under ten minutes"

@@ -17,7 +17,7 @@ func TestOutagesOfABackend(t *testing.T) {
 		{Kind: api.IncidentFailing, Since: minute(40), Until: minute(50), Reason: "rate_limit"},
 		{Kind: api.IncidentSlow, Since: minute(60), Until: minute(70)},
 	}, minute(0), minute(100)).String()
-	if want := "was down or failing 3 times, for 18m0s in all, and was slow in 1 incident."; got != want {
+	if want := "was down or failing 3 times, for about 18m0s in all, and was slow in 1 incident."; got != want {
 		t.Errorf("got %q; want %q", got, want)
 	}
 }

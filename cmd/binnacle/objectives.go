@@ -225,7 +225,7 @@ func printExpenses(w io.Writer, heading string, list []api.BudgetExpense) {
 		fmt.Fprintln(w, "\n"+heading+"\tSTART\tBAD\tOF BUDGET\tWHAT")
 	}
 	for _, e := range list {
-		printf(w, "%s\t%s\t%s\t%.1f%%\t%s\n", e.ID, clock(e.Since), countText(e.Bad, e.Estimated), 100*e.Spent, e.Title)
+		printf(w, "%s\t%s\t%s\t%.1f%%\t%s\n", e.ID, clock(e.Since), countText(e.Bad, e.Estimated, false), 100*e.Spent, e.Title)
 	}
 }
 

@@ -29,6 +29,7 @@ its calls to backends. A stock KrakenD records all requests by default.
   binnacle requests --result client_error,rejected
   binnacle requests --consumer user-17 --since 10:42 --until 10:43
   binnacle requests --summary --route /v1/reports --since 1d
+  binnacle requests --incident 12 --harm failed
   binnacle requests --request-id 7f3c9a
   binnacle requests --status 5xx --route '/users/{id}'`,
 		Args: noArgs,
@@ -54,6 +55,11 @@ its calls to backends. A stock KrakenD records all requests by default.
 			printNotices(cmd.ErrOrStderr(), list.Notices)
 			err = conn.print(cmd.OutOrStdout(), list.Items, func(w io.Writer) { printRequests(w, list.Items, namesOfNodes(ctx, c)) })
 			printWarnings(cmd.ErrOrStderr(), list.Warnings)
+			if err != nil || q.Incident == "" {
+				return err
+			}
+			s, err := c.RequestSummary(ctx, q)
+			printDifference(cmd.ErrOrStderr(), s)
 			return err
 		}),
 	}
@@ -69,6 +75,9 @@ its calls to backends. A stock KrakenD records all requests by default.
 	f.DurationVar(&q.MinDuration, "min-duration", 0, "only requests that took at least this `DURATION`")
 	f.DurationVar(&q.MaxDuration, "max-duration", 0, "only requests that took at most this `DURATION`")
 	f.BoolVar(&q.Slow, "slow", false, "only unusually slow requests")
+	f.StringVar(&q.Incident, "incident", "", "only the requests that the incident with this `ID` has counted")
+	f.StringVar((*string)(&q.Harm), "harm", "", "only this `KIND` of an incident's requests, such as failed, incomplete, rejected or slow")
+	f.IntVar(&q.Episode, "episode", 0, "only the episode of an incident with this `NUMBER`, from 1")
 	f.BoolVar(&summarizes, "summary", false, "show who has made the requests and how long they took, instead of listing them")
 	selected = newFilterFlags(f, "STATUS", "only requests that called this `BACKEND`, or failed because of it")
 	f.IntVar(&q.Limit, "limit", 20, "show at most this `NUMBER`, up to 500")

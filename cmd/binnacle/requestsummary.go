@@ -19,7 +19,15 @@ func (conn *connection) showRequestSummary(ctx context.Context, cmd *cobra.Comma
 	printNotices(cmd.ErrOrStderr(), s.Notices)
 	err = conn.print(cmd.OutOrStdout(), s, func(w io.Writer) { printRequestSummary(w, s) })
 	printWarnings(cmd.ErrOrStderr(), s.Warnings)
+	printDifference(cmd.ErrOrStderr(), s)
 	return err
+}
+
+// printDifference says why the traces have other requests than the counts, if that is known.
+func printDifference(stderr io.Writer, s api.RequestSummary) {
+	if s.Counted != nil && s.Difference != "" {
+		printf(stderr, "%s\n", s.Difference)
+	}
 }
 
 // printRequestSummary writes who has made some traced requests, and how long they took.

@@ -28,6 +28,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/fleet/overview"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/requests"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
@@ -146,6 +147,7 @@ type Incidents interface {
 
 // History has the incidents by their ids.
 type History interface {
+	requests.Incidents
 	Get(id string) (api.Incident, bool)
 	Detail(ctx context.Context, id string) (api.IncidentDetail, error)
 	Append(ctx context.Context, id string, e api.TimelineEntry) error

@@ -69,7 +69,10 @@ func (a *API) addCore() {
 		license.API{Keeper: a.Keeper, Nodes: view, Traffic: a.Telemetry}.Feature(),
 		live.API{Activity: a.Activity, ServiceAt: a.Senders.ServiceAt}.Feature(),
 		counts.Feature(),
-		requests.API{TraceStore: a.TraceStore, Declarations: a.Senders.Groups, Catalog: a.catalog, Fleet: a.Senders.Fleet, UserHeader: a.UserHeader, Retention: a.TraceRetention}.Feature(),
+		requests.API{
+			TraceStore: a.TraceStore, Declarations: a.Senders.Groups, Catalog: a.catalog, Fleet: a.Senders.Fleet, UserHeader: a.UserHeader,
+			Retention: a.TraceRetention, Traffic: counts.Read, Incidents: a.History,
+		}.Feature(),
 		datasources.API{Metrics: a.Metrics, TraceAPI: a.TraceAPI, TraceStore: a.TraceStore, Replication: a.Replication, HasLeftEmptyGroup: a.Senders.HasLeftEmptyGroup, Log: a.Log}.Feature(),
 		revisions.API{Rollout: a.Rollout, Registry: a.Registry, Activity: a.Activity}.Feature(),
 		previews.API{Rollout: a.Rollout}.Feature(),

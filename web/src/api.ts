@@ -1335,6 +1335,22 @@ export interface GroupShares {
   unreachable?: string[];
 }
 
+/** HarmCount is a number of harmed requests, with its doubt and the way to them. */
+export interface HarmCount {
+  /** `kind` is empty for a sum of several kinds. */
+  kind?: HarmKind;
+  /** `name` is a label such as "Failed requests". */
+  name: string;
+  requests: number;
+  /** `certainty` is set unless `requests` is exact. */
+  certainty?: Certainty;
+  /** `link` is the path on the page that lists these requests. Its query is that of GET /v1/requests. Missing requests and empty responses have none, and neither has an incident without an id. */
+  link?: string;
+}
+
+/** HarmKind says what has happened to a harmed request. */
+export type HarmKind = "failed" | "incomplete" | "unanswered" | "rejected" | "client_error" | "redirected" | "empty" | "slow" | "missing";
+
 /** HarmfulIncident is what an incident has done to one service within a range. */
 export interface HarmfulIncident {
   id: string;
@@ -1348,8 +1364,10 @@ export interface HarmfulIncident {
   planned_failed: number;
   /** `uncounted` counts the requests that it has harmed, and that the share does not take for failed: abandoned, refused and missing ones. */
   uncounted: number;
-  /** `estimated` says that the counts are estimates. */
+  /** `estimated` says that the counts are estimates, and `at_least` that they lack the requests of a lost export. */
   estimated?: boolean;
+  /** `estimated` says that the counts are estimates, and `at_least` that they lack the requests of a lost export. */
+  at_least?: boolean;
 }
 
 /** Headline says how the API is doing now. The overview and `binnacle status` begin with it. */
@@ -1494,24 +1512,38 @@ export interface Incident {
   objectives?: ObjectiveID[];
   /** `alert` is the name of the rule, for "alert". */
   alert?: string;
-  /** `link` is the path of the view on the page that shows most about it. `examples` is the path of the search for affected requests, if there can be any. */
+  /** `link` is the path of the view on the page that shows most about it. `examples` is the path of the search for requests with its cause, if there can be any. `card` links to all affected ones. */
   link?: string;
-  /** `link` is the path of the view on the page that shows most about it. `examples` is the path of the search for affected requests, if there can be any. */
+  /** `link` is the path of the view on the page that shows most about it. `examples` is the path of the search for requests with its cause, if there can be any. `card` links to all affected ones. */
   examples?: string;
   /** `display_names` has what people call each of `groups`, such as "shop (staging)". It is set in responses, and is not stored. */
   display_names?: string[];
-  /** `card` has the texts that lists show beside `title`. It is set in responses, and is not stored. */
+  /** `card` is what every view shows beside `title`. It is set in responses, and is not stored. */
   card?: IncidentCard;
 }
 
-/** IncidentCard has the parts of what an incident says, for a list. */
+/** IncidentBeginning names the deploy with which some harm has begun. */
+export interface IncidentBeginning {
+  sentence: Phrase[] | null;
+  /** `result` is the verdict on the deploy. It is missing until that is final. */
+  result?: VerdictResult;
+}
+
+/** IncidentCard is what every view shows of an incident, beside its title and its times. */
 export interface IncidentCard {
+  state: IncidentState;
+  /** `worst` is the highest severity that it has had. That of the incident is the present one while it lasts. */
+  worst: Severity;
+  /** `earlier` is a sentence about a critical episode that is over, if only lesser ones last. */
+  earlier?: string;
+  /** `times` is the certainty of its start, its end and its duration. Those of the traffic are known only to an export interval. */
+  times?: Certainty;
   /** `cause` is that of the incident, after the nodes or the revision to which it is confined. */
   cause?: string;
   /** `findings` has the further sentences of Summary: about the origin, other episodes, and what to do. */
   findings?: Phrase[];
-  /** `requests` counts those of each kind, as in "140 failed requests and 234 slow requests". */
-  requests?: string;
+  /** `harm` is that of all its episodes. */
+  harm?: IncidentHarm;
 }
 
 /** IncidentChart is the traffic that an incident concerns, from before its start to after its end. */
@@ -1621,13 +1653,13 @@ export interface IncidentDetail {
   objectives?: ObjectiveID[];
   /** `alert` is the name of the rule, for "alert". */
   alert?: string;
-  /** `link` is the path of the view on the page that shows most about it. `examples` is the path of the search for affected requests, if there can be any. */
+  /** `link` is the path of the view on the page that shows most about it. `examples` is the path of the search for requests with its cause, if there can be any. `card` links to all affected ones. */
   link?: string;
-  /** `link` is the path of the view on the page that shows most about it. `examples` is the path of the search for affected requests, if there can be any. */
+  /** `link` is the path of the view on the page that shows most about it. `examples` is the path of the search for requests with its cause, if there can be any. `card` links to all affected ones. */
   examples?: string;
   /** `display_names` has what people call each of `groups`, such as "shop (staging)". It is set in responses, and is not stored. */
   display_names?: string[];
-  /** `card` has the texts that lists show beside `title`. It is set in responses, and is not stored. */
+  /** `card` is what every view shows beside `title`. It is set in responses, and is not stored. */
   card?: IncidentCard;
   chart?: IncidentChart;
   /** `example_requests` has up to five affected requests, for readers who may see requests. Those whose traces have expired lack ids, client and consumer, and their path is the route. */
@@ -1638,6 +1670,8 @@ export interface IncidentDetail {
   timeline?: TimelineEntry[];
   /** `warnings` say what could not be read. */
   warnings?: string[];
+  /** `began_with` is set if it, or one of its episodes, has begun with a deploy. */
+  began_with?: IncidentBeginning;
 }
 
 /** IncidentEndpoint names an endpoint. */
@@ -1673,10 +1707,28 @@ export interface IncidentEpisode {
   slow: number;
   /** `failed` counts the requests that were not served in full, and `slow` those that were served late. `missing` estimates those that did not arrive. */
   missing?: number;
+  /** `certainty` is set unless its counts are exact. */
+  certainty?: Certainty;
+  /** `harm` has `counts` with their doubts and links. */
+  harm?: HarmCount[];
   /** `announced` is when it was found to be another cause or much wider harm. That ends an acknowledgement, and receivers are told. It is zero for the first episode, and for one that repeats another. */
   announced?: string;
   /** `title` is set for the one episode that an incident with several has its sentence from. */
   title?: string;
+}
+
+/** IncidentHarm says what an incident has done to requests and clients. */
+export interface IncidentHarm {
+  /** `counts` has each kind of harm. */
+  counts?: HarmCount[];
+  /** `all` sums up those of `counts` that have a link. */
+  all?: HarmCount;
+  /** `requests` has `counts` as a text, such as "140 failed requests and 234 slow requests". */
+  requests?: string;
+  /** `who` names the consumers that were hit worst, as far as the caller may see them, and counts the others. */
+  who?: string;
+  /** `sentence` counts requests, users and consumers. */
+  sentence?: string;
 }
 
 /** IncidentKind says what an incident is about. */
@@ -1745,6 +1797,9 @@ export interface IncidentPoint {
   /** `p50` and `p95` are in seconds. */
   p95?: number;
 }
+
+/** IncidentState says whether an incident lasts, and how it has ended. */
+export type IncidentState = "ongoing" | "ended" | "closed";
 
 /** InstallLicense is the body of PUT /v1/license. */
 export interface InstallLicense {
@@ -2391,7 +2446,7 @@ export interface ObjectiveTrial {
   version?: string;
 }
 
-/** Outage is the time of a service's critical episodes of failed, abandoned, refused or missing requests, and of its silent gateways. It leaves out pauses, and has overlaps once. */
+/** Outage is the time of a service's critical episodes of failed, abandoned, refused or missing requests, and of its silent gateways. It leaves out pauses, and has overlaps once. Its ends are those of export intervals, so it is approximate. */
 export interface Outage {
   seconds: number;
   /** `planned_seconds` is the part within a silence or window of at most a day that was saved before the harm began. */
@@ -2862,6 +2917,8 @@ export interface ReportSide {
 export interface RequestList {
   /** `items` has the newest first. */
   items: KeptRequest[] | null;
+  /** `stopped_at` is set if the search has stopped early. Requests that began before that time may be missing. */
+  stopped_at?: string;
   /** `warnings` say what the search left out, or why a request may not have been kept. */
   warnings?: string[];
   /** `notices` name the values that were interpreted or are unknown. */
@@ -2877,6 +2934,14 @@ export interface RequestSummary {
   /** `partial` says that the range has too many requests, so that only the newest were read. */
   partial?: boolean;
   requests: number;
+  /** `counted` is the number of requests that the counts or the incident have for the query, whether they were traced or not. It is missing if the counts cannot tell them from others, as by their clients. */
+  counted?: number;
+  /** `difference` says why `requests` is not `counted`, or why it may be too low if that is missing. */
+  difference?: string;
+  /** `traffic_link` is the path on the page with the nearest filters that the counts have. It has no range if the query ends now. `traffic_is_same` says that it selects just the requests of `counted`. */
+  traffic_link?: string;
+  /** `traffic_link` is the path on the page with the nearest filters that the counts have. It has no range if the query ends now. `traffic_is_same` says that it selects just the requests of `counted`. */
+  traffic_is_same?: boolean;
   /** `latency` has exact quantiles of the requests, and `slowest` is the longest duration in seconds. */
   latency?: Latency;
   /** `latency` has exact quantiles of the requests, and `slowest` is the longest duration in seconds. */

@@ -38,13 +38,18 @@ func Text(d *api.IncidentDetail, now time.Time) string {
 func (doc *document) incident(d *api.IncidentDetail, now time.Time) {
 	doc.heading(1, "Incident "+d.ID+": "+d.Title)
 	clock := func(t time.Time) string { return t.In(doc.zone).Format("15:04 MST") }
+	if d.BeganWith != nil {
+		doc.paragraph((&api.Health{Summary: d.BeganWith.Sentence}).Sentence(clock))
+	}
 	doc.paragraph(d.Sentence(clock))
+	doc.paragraph(d.Card.Earlier)
+	known := d.Card.Times.Qualify
 	end := "ongoing"
 	if !d.Until.IsZero() {
-		end = doc.time(d.Until)
+		end = known(doc.time(d.Until))
 	}
 	doc.table("", []string{"Severity", "Start", "End", "Duration"}, [][]string{
-		{string(d.Severity), doc.time(d.Since), end, cmp.Or(d.Until, now).Sub(d.Since).Round(time.Second).String()},
+		{string(d.Severity), known(doc.time(d.Since)), end, known(cmp.Or(d.Until, now).Sub(d.Since).Round(time.Second).String())},
 	})
 	doc.paragraph(d.Harm())
 	if d.CausedBy != "" {
@@ -53,7 +58,7 @@ func (doc *document) incident(d *api.IncidentDetail, now time.Time) {
 	doc.origins(d.Origins)
 	if len(d.Episodes) > 1 {
 		doc.table("Episodes", []string{"Start", "Severity", "Affected", "What"}, rows(d.Episodes, func(e api.IncidentEpisode) []string {
-			return []string{doc.time(e.Since), string(e.Severity), e.Counts.String(), e.Sentence(clock)}
+			return []string{known(doc.time(e.Since)), string(e.Severity), e.HarmedRequests(), e.Sentence(clock)}
 		}))
 	}
 	for _, warning := range d.Warnings {
@@ -63,7 +68,7 @@ func (doc *document) incident(d *api.IncidentDetail, now time.Time) {
 		doc.chart(d)
 	}
 	doc.table(some("Consumers", len(d.Consumers), d.ConsumerCount), []string{"Consumer", "Requests"}, rows(d.Consumers, func(c api.IncidentConsumer) []string {
-		return []string{c.Name, words.Exact(int(c.Requests))}
+		return []string{c.Name, api.CertaintyOf(c.Estimated, d.AtLeast).Qualify(words.Exact(int(c.Requests)))}
 	}))
 	doc.table(some("Endpoints", len(d.Endpoints), d.EndpointCount), []string{"Endpoint", "Group", "Service"}, rows(d.Endpoints, func(e api.IncidentEndpoint) []string {
 		return []string{e.Method + " " + e.Route, string(e.Group), serviceOf(&d.Incident, e.Group)}

@@ -174,6 +174,9 @@ func (s *Service) openIncidents(ctx context.Context) (err error) {
 	o.Firing = s.Rules.Firing
 	o.Alert = s.Rules.Wake
 	o.IsLooping = func(groups []binnacle.Group) bool { return s.deploys.IsLooping(groups) }
+	o.Deploys = func(ctx context.Context, since, until time.Time) ([]api.Deploy, error) {
+		return s.deploys.List(ctx, since, until)
+	}
 	o.Services = s.directory.get
 	s.Incidents, err = s.o.Pipeline.OpenIncidents(ctx, s.o.Status.TraceStore, o)
 	return err

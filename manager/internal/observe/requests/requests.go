@@ -25,7 +25,9 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/telemetry/traces/jaegerapi"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
 const (
@@ -41,12 +43,27 @@ var ErrQuery = errors.New("invalid query")
 
 // Find returns the newest requests that match q. A zero Since or Until is no bound.
 func Find(ctx context.Context, store jaegerapi.Store, q api.RequestQuery, declared ...api.Declaration) (api.RequestList, error) {
+	return findSelected(ctx, store, q, nil, declared)
+}
+
+// findSelected is Find among the requests of an incident, unless those are nil.
+func findSelected(ctx context.Context, store jaegerapi.Store, q api.RequestQuery, selected *harm.Selected, declared []api.Declaration) (api.RequestList, error) {
 	f, err := newFinder(store, q, declared)
 	if err != nil {
 		return api.RequestList{}, err
 	}
-	if err := f.find(ctx); err != nil {
+	if selected == nil {
+		err = f.find(ctx)
+	} else {
+		err = f.findAmong(ctx, selected)
+	}
+	if err != nil {
 		return api.RequestList{}, fmt.Errorf("find requests: %w", err)
+	}
+	if f.found.StoppedAt.After(f.oldestWanted()) {
+		f.warn("The search stopped at " + jaegerapi.StopText(f.found.StoppedAt) + ", so older requests may be missing. Add conditions, or end the range there.")
+	} else {
+		f.found.StoppedAt = time.Time{}
 	}
 	if len(f.found.Items) == 0 && (q.TraceID != "" || q.RequestID != "") {
 		f.warn(jaegerapi.NotKept)
@@ -133,6 +150,8 @@ type finder struct {
 	declared []api.Declaration
 	found    api.RequestList
 	matched  int // how many requests have matched, also if they are not among the newest
+	// also is a further condition, or nil.
+	also func(request) bool
 }
 
 func newFinder(store jaegerapi.Store, q api.RequestQuery, declared []api.Declaration) (*finder, error) {
@@ -193,22 +212,24 @@ func (f *finder) search(ctx context.Context, t tags) error {
 		}
 		a, err := f.store.Find(ctx, q)
 		if errors.Is(err, jaegerapi.ErrTooMuch) {
-			f.warn("The search stopped early, so older requests may be missing. Use a shorter range.")
+			f.stopAt(cmp.Or(a.StoppedAt, q.End, time.Now()))
 			return nil
 		} else if err != nil {
 			return err
 		}
 		f.take(a)
+		f.stopAt(a.StoppedAt)
 		if len(a.Traces) < q.Limit {
 			return nil
 		}
 		q.End, q.Limit = readDownTo(a.Traces, q.End).Add(-time.Nanosecond), laterPage
 	}
-	if q.End.After(f.oldestWanted()) {
-		f.warn("The search stopped early, so older requests may be missing. Add conditions, or use an earlier range.")
-	}
+	f.stopAt(q.End)
 	return nil
 }
+
+// stopAt notes that a search has not read what began before a time, which may be zero.
+func (f *finder) stopAt(t time.Time) { f.found.StoppedAt = timerange.Later(f.found.StoppedAt, t).UTC() }
 
 // oldestWanted returns the time before which no request can enter the result.
 func (f *finder) oldestWanted() time.Time {
@@ -265,7 +286,7 @@ func (f *finder) matches(r request) bool {
 	return r.meets(&f.filter) && is(f.RequestID, r.RequestID) && is(f.Client, r.Client) && is(f.Path, r.Path) &&
 		(!f.Failed || r.Reason != "") && (!f.Slow || r.Slow) && is(f.Kind, r.Kind) && f.matchesResults(&r) &&
 		r.Duration >= f.MinDuration.Seconds() && (f.MaxDuration == 0 || r.Duration <= f.MaxDuration.Seconds()) &&
-		!r.Time.Before(f.Since) && (f.Until.IsZero() || !r.Time.After(f.Until))
+		!r.Time.Before(f.Since) && (f.Until.IsZero() || !r.Time.After(f.Until)) && (f.also == nil || f.also(r))
 }
 
 // meets reports whether f selects r.

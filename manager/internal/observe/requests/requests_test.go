@@ -237,13 +237,6 @@ func TestSearchesDoNotGrowWithValues(t *testing.T) {
 	}
 }
 
-func TestSearchSaysThatItStopped(t *testing.T) {
-	f := &finder{RequestQuery: api.RequestQuery{Slow: true, Limit: 1}, store: openStore(t)}
-	if err := f.search(t.Context(), tags{}); err != nil || len(f.found.Items) > 0 || len(f.found.Warnings) != 1 {
-		t.Errorf("got %+v, %v; want only a warning", f.found, err)
-	}
-}
-
 func TestInvalidQueries(t *testing.T) {
 	for _, q := range []api.RequestQuery{{Status: "4x"}, {Status: "600"}, {Reason: "token expired"}, {Client: "gw-1"}, {TraceID: "xyz"}, {Kind: "bad"}, {Result: "failed,bad"}, {CallResult: "4xx"}, {Revision: "new"}} {
 		if _, err := Find(t.Context(), nil, q); !errors.Is(err, ErrQuery) {

@@ -1,7 +1,9 @@
 package requests
 
 import (
+	"cmp"
 	"context"
+	"math"
 	"net/http"
 	"net/url"
 	"slices"
@@ -22,6 +24,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/grouptraces"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
 // API serves the search for requests.
@@ -35,6 +38,9 @@ type API struct {
 	Fleet func() senders.Fleet
 	// Retention is how long the trace store keeps spans, or 0 if that is not known.
 	Retention time.Duration
+	// Traffic reads the counts. It and Incidents may be nil.
+	Traffic   func(context.Context, api.TrafficQuery) (api.TrafficList, error)
+	Incidents Incidents
 }
 
 var params = append([]spec.Param{
@@ -49,6 +55,9 @@ var params = append([]spec.Param{
 	spec.Query("min", spec.Text, "The shortest duration, such as 250ms."),
 	spec.Query("max", spec.Text, "The longest duration."),
 	spec.Query("slow", spec.Boolean, "Selects unusually slow requests."),
+	spec.Query("incident", spec.Text, "Selects the requests that the incident with this id has counted. The default range is then its own."),
+	spec.Query("harm", spec.Text, "One kind of an incident's requests: failed, incomplete, unanswered, rejected, client_error, redirected or slow."),
+	spec.Query("episode", spec.Number, "One episode of an incident. The first is 1."),
 	feature.SinceParam, feature.UntilParam, spec.Limit(DefaultLimit, MaxLimit),
 }, filters.Params...)
 
@@ -63,7 +72,7 @@ func (a API) Feature() feature.Feature {
 	}, {
 		Pattern: "GET /v1/requests/summary", Role: access.Operator, Right: access.RightTracesRead, Scope: feature.AnyGroup,
 		ID: "summarizeRequests", Tag: "traffic", Summary: "Get the clients, consumers and durations of the requests in the trace store", Command: "requests --summary",
-		Details: "It reads the newest 10,000 requests that GET /v1/requests would find. The limit bounds each list of callers.",
+		Details: "It reads the newest 10,000 requests that GET /v1/requests would find, and compares their number with the counts. The limit bounds each list of callers.",
 		Params:  params,
 		Handler: feature.OK(a.summarizeRequests),
 	}}}
@@ -79,6 +88,18 @@ type question struct {
 	hasStock bool
 	// warnings say what the range lacks.
 	warnings []string
+	// selected is the count of an incident that it names, or nil.
+	selected *harm.Selected
+	// hasEnd says that its range does not end now.
+	hasEnd bool
+}
+
+// selectedIn returns the count of an incident that one of the searches for q names, or nil.
+func (q *question) selectedIn(search api.RequestQuery) *harm.Selected {
+	if search.Incident == "" {
+		return nil
+	}
+	return q.selected
 }
 
 // answer reads the question of a call, and gives it to respond.
@@ -93,6 +114,14 @@ func answer[T any](a API, r *http.Request, respond func(context.Context, questio
 	}
 	q := question{RequestQuery: query, typed: typed, notices: typed.Notices}
 	q.Filters = typed.Encoded
+	q.hasEnd = r.URL.Query().Get("until") != ""
+	if q.selected, err = a.selectedBy(r, query); err != nil {
+		return none, err
+	}
+	if q.selected != nil {
+		q.Since = cmp.Or(q.Since, q.selected.Since)
+		q.Until = cmp.Or(q.Until, q.selected.Until, time.Now())
+	}
 	result, err := feature.Search(r, func(ctx context.Context) (T, error) {
 		p := feature.Caller(ctx)
 		if p.Role >= access.Viewer { // The right to read traces does not include the names in the traffic.
@@ -103,7 +132,7 @@ func answer[T any](a API, r *http.Request, respond func(context.Context, questio
 		}
 		if !p.May(access.Operator, access.RightTracesRead) || typed.Consumer.Narrows() && !feature.SeesConsumers(p) && len(p.Groups()) > 0 {
 			q.find = func(ctx context.Context, query api.RequestQuery) (api.RequestList, error) {
-				return a.findInGroups(ctx, query, p.Groups(), typed.Group.Only)
+				return a.findInGroups(ctx, query, q.selectedIn(query), p.Groups(), typed.Group.Only)
 			}
 			return respond(ctx, q)
 		}
@@ -115,7 +144,7 @@ func answer[T any](a API, r *http.Request, respond func(context.Context, questio
 		}
 		q.hasStock = a.selectsStock(&typed.Filter)
 		q.find = func(ctx context.Context, query api.RequestQuery) (api.RequestList, error) {
-			return Find(ctx, a.TraceStore, query, a.Declarations()...)
+			return findSelected(ctx, a.TraceStore, query, q.selectedIn(query), a.Declarations())
 		}
 		return respond(ctx, q)
 	})
@@ -146,6 +175,15 @@ func (a API) summarizeRequests(r *http.Request) (api.RequestSummary, error) {
 		if err != nil {
 			return s, err
 		}
+		var counted tallied
+		if feature.Caller(ctx).Role >= access.Viewer {
+			counted = a.tallyOf(ctx, &q)
+			s.TrafficLink, s.TrafficIsSame = counted.link(), counted.isExact
+		}
+		if counted.count != nil {
+			s.Counted = &counted.count.Requests
+		}
+		s.Difference = a.explainDifference(&q, &s, counted.count)
 		lacks, err := a.explainLack(ctx, q, need{client: true, user: feature.SeesConsumers(feature.Caller(ctx))})
 		s.Warnings = slices.Concat(s.Warnings, q.warnings, lacks)
 		s.Notices = q.noticesBeside(nil)
@@ -162,8 +200,8 @@ func (q question) noticesBeside(found []api.KeptRequest) []api.QueryNotice {
 }
 
 // findInGroups searches only the groups that the caller operates, and says so if the query has asked for more.
-func (a API) findInGroups(ctx context.Context, q api.RequestQuery, operated, asked []binnacle.Group) (api.RequestList, error) {
-	list, err := Find(grouptraces.WithGroups(ctx, operated), grouptraces.Store{All: a.TraceStore}, q)
+func (a API) findInGroups(ctx context.Context, q api.RequestQuery, selected *harm.Selected, operated, asked []binnacle.Group) (api.RequestList, error) {
+	list, err := findSelected(grouptraces.WithGroups(ctx, operated), grouptraces.Store{All: a.TraceStore}, q, selected, nil)
 	isForeign := func(g binnacle.Group) bool { return !slices.Contains(operated, g) }
 	if asked == nil || slices.ContainsFunc(asked, isForeign) {
 		list.Warnings = append(list.Warnings, "Only the groups that you operate were searched.")
@@ -187,6 +225,10 @@ func isRefuted(n api.QueryNotice, typed filters.Typed, found []api.KeptRequest) 
 func requestQueryOf(r *http.Request) (q api.RequestQuery, err error) {
 	get := r.URL.Query().Get
 	q = api.RequestQuery{TraceID: get("trace_id"), RequestID: get("request_id"), Client: get("client"), Path: get("path"), Kind: get("kind")}
+	q.Incident, q.Harm = get("incident"), api.HarmKind(get("harm"))
+	if q.Episode, err = httpkit.QueryInt(r, "episode", 0, 1, math.MaxInt16); err != nil {
+		return q, err
+	}
 	q.Result = strings.Join(r.URL.Query()["result"], ",")
 	q.CallResult = strings.Join(r.URL.Query()["call_result"], ",")
 	for name, to := range map[string]*bool{"failed": &q.Failed, "slow": &q.Slow} {
@@ -206,7 +248,7 @@ func requestQueryOf(r *http.Request) (q api.RequestQuery, err error) {
 	if q.Limit, err = httpkit.QueryInt(r, "limit", DefaultLimit, 1, MaxLimit); err != nil {
 		return q, err
 	}
-	if q.TraceID != "" || q.RequestID != "" {
+	if q.TraceID != "" || q.RequestID != "" || q.Incident != "" {
 		q.Since, q.Until, err = feature.Bounds(r)
 	} else {
 		q.Since, q.Until, err = feature.Range(r, time.Hour)

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"time"
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
@@ -26,23 +25,32 @@ func summarize(ctx context.Context, find search, q api.RequestQuery) (api.Reques
 	consumers := callers{}
 	var durations []float64
 	q.Limit = MaxLimit
-	for isWhole := false; !isWhole; {
+	// A page ends among the requests of one moment, so the next one reads those again.
+	var repeated []api.KeptRequest
+	for isWhole := false; !isWhole && !s.IsPartial; {
 		page, err := find(ctx, q)
 		if err != nil {
 			return api.RequestSummary{}, err
 		}
+		before := len(durations)
 		for _, r := range page.Items {
+			isRead := r.Time.Equal(q.Until) && slices.Contains(repeated, r)
+			if isRead || len(durations) == maxSummarized {
+				continue
+			}
 			clients.add(r.Client, r.ClientIsPeer, &r)
 			consumers.add(r.Consumer, r.ConsumerIsReported, &r)
 			durations = append(durations, r.Duration)
-			q.Until = r.Time.Add(-time.Nanosecond)
+			q.Until = r.Time
 		}
+		repeated = page.Items
 		s.Warnings = append(s.Warnings, page.Warnings...)
-		isWhole = len(page.Items) < MaxLimit || q.Until.Before(q.Since)
-		if !isWhole && len(durations) >= maxSummarized {
-			s.Since = q.Until.UTC()
-			s.IsPartial = true
-			break
+		isWhole = len(page.Items) < MaxLimit && len(durations) < maxSummarized
+		switch {
+		case !page.StoppedAt.IsZero():
+			s.IsPartial, s.Since = true, page.StoppedAt
+		case !isWhole && (len(durations) == maxSummarized || len(durations) == before):
+			s.IsPartial, s.Since = true, q.Until.UTC()
 		}
 	}
 	slices.Sort(s.Warnings)

@@ -30,6 +30,7 @@ func (w *Watcher) Detail(ctx context.Context, id string) (d api.IncidentDetail, 
 		d.IncidentEvidence = w.sources().Gather(ctx, &d.Incident, time.Now())
 	}
 	w.sources().Illustrate(ctx, &d)
+	w.addBeginning(ctx, &d)
 	timeline, err := w.history.Timeline(ctx, id)
 	if len(timeline) > 0 && timeline[0].Kind == "started" { // late reports may have moved it
 		timeline[0].Time = d.Since

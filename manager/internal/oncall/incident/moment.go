@@ -36,9 +36,12 @@ func (w *Watcher) Recount(ctx context.Context, list []api.Incident, since, until
 			}
 		}
 		if r, isCounted := state.Recount(in.Key, counted[g]); isCounted {
+			r.ID = in.ID
+			r.ConsumerCount = max(r.ConsumerCount, in.ConsumerCount)
 			shown := w.show(r)
-			in.Requests, in.Counts, in.Episodes, in.Card = shown.Requests, shown.Counts, shown.Episodes, shown.Card
-			in.Consumers, in.ConsumerCount = shown.Consumers, max(in.ConsumerCount, shown.ConsumerCount)
+			in.Requests, in.Counts, in.AtLeast = shown.Requests, shown.Counts, shown.AtLeast
+			in.Episodes, in.Card.Harm = shown.Episodes, shown.Card.Harm
+			in.Consumers, in.ConsumerCount = shown.Consumers, shown.ConsumerCount
 		}
 	}
 	return nil

@@ -68,12 +68,26 @@ func (w *Watcher) freshest(s *history.Stored) (api.Incident, bool) {
 	if s == nil {
 		return api.Incident{}, false
 	}
+	return w.show(w.recordOf(s)), true
+}
+
+func (w *Watcher) recordOf(s *history.Stored) history.Record {
 	for _, r := range w.live() {
 		if r.ID == s.ID {
-			return w.show(r), true
+			return r
 		}
 	}
-	return w.show(s.Record), true
+	return s.Record
+}
+
+// Select returns a count of the incident with an id, and what selects its requests; see history.Record.Select.
+func (w *Watcher) Select(id string, kind api.HarmKind, episode int) (harm.Selected, bool) {
+	s := w.history.Get(id)
+	if s == nil {
+		return harm.Selected{}, false
+	}
+	r := w.recordOf(s)
+	return r.Select(kind, episode, func(digest string) string { return w.nameOf(&r, digest) }), true
 }
 
 // live returns the incidents that have an alert. Each has the id of its stored record, and what only that knows.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 )
@@ -21,8 +22,30 @@ func incidentsFor(p access.Principal, list ...api.Incident) []api.Incident {
 		if HidesNames(p, &list[i]) {
 			list[i].Consumers, list[i].CausedBy = nil, ""
 		}
+		list[i].Card.Harm.Who = whoIsHarmed(&list[i])
 	}
 	return list
+}
+
+// whoIsHarmed returns api.IncidentHarm.Who.
+func whoIsHarmed(in *api.Incident) string {
+	const maxNamed = 2
+
+	if in.ConsumerCount == 0 && in.ReportedUsers > 0 {
+		return "at least " + words.Plural(in.ReportedUsers, "user")
+	}
+	var names []string
+	for _, c := range in.Consumers[:min(len(in.Consumers), maxNamed)] {
+		names = append(names, c.Name)
+	}
+	switch others := in.ConsumerCount - len(names); {
+	case others <= 0:
+	case len(names) == 0:
+		names = append(names, words.Plural(others, "consumer"))
+	default:
+		names = append(names, words.Plural(others, "other"))
+	}
+	return words.And(names)
 }
 
 // HealthFor returns a copy of h as p may see it.

@@ -69,6 +69,8 @@ type Options struct {
 	Services func() services.Directory
 	// IsLooping reports whether the gateways of some groups are in a crash loop.
 	IsLooping func([]binnacle.Group) bool
+	// Deploys lists those that have started within a range.
+	Deploys func(ctx context.Context, since, until time.Time) ([]api.Deploy, error)
 	// IsDeclared reports whether a group is that of unmanaged gateways, whose changes are not known.
 	IsDeclared func(binnacle.Group) bool
 

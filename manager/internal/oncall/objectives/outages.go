@@ -220,6 +220,7 @@ func (s *Service) harmOf(ctx context.Context, parts []outages.Episode, within ti
 		in.Failed += all.Failed
 		in.PlannedFailed += min(planned.Failed, all.Failed)
 		in.Estimated = in.Estimated || all.isEstimate || planned.isEstimate
+		in.AtLeast = in.AtLeast || e.AtLeast
 		if e.IsOutage() {
 			in.Uncounted += all.uncounted
 		}

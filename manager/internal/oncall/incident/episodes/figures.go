@@ -62,7 +62,8 @@ func (s *State) Recount(key string, c *Counted) (_ history.Record, isKnown bool)
 	in := m.Incidents[i]
 	for _, cl := range m.divide(c, m.countedIn(c.Group)) {
 		if e := cl.episode; e.isMeasured && !e.isSettled && c.answers(e) && slices.Contains(in.episodes, e) {
-			e.harm = m.measure(cl, c).sum
+			got := m.measure(cl, c)
+			e.harm, e.AtLeast = got.sum, got.lacksExports
 			e.SetHarm(e.harm)
 		}
 	}
@@ -97,8 +98,10 @@ func (m *maker) takeFigures(e *episode) {
 	}
 	consumers := e.ConsumerCount
 	e.harm = seen
+	e.Selections = nil
 	if e.isMeasured {
 		e.harm = got.sum
+		e.Selections = got.selections
 		e.Counted = got.at.UTC()
 		consumers = 0
 	}

@@ -24,6 +24,8 @@ type figures struct {
 	sum         harm.Sum
 	atEndpoints map[api.IncidentEndpoint]float64
 	lost        float64
+	// selections find those requests among the traces.
+	selections []harm.Selection
 	// usual is the share that the course was tested against.
 	usual float64
 	blur  time.Duration
@@ -83,6 +85,7 @@ func (m *maker) measure(cl *claim, c *Counted) figures {
 	}
 	e.countConsumers(&got, c)
 	got.isInexact = e.hasInexactEdge(c, during) || e.hasEndedUnseen()
+	got.selections = v.selections(e, &got, during)
 	stepLater := failures.Period{Since: during.Since.Add(tally.Step), Until: during.Until.Add(tally.Step)}
 	got.lacksExports = len(e.gapsIn(c, stepLater, losesRequests)) > 0
 	if e.lasts() {

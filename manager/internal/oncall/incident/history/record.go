@@ -36,6 +36,8 @@ type Record struct {
 	// Scopes select its requests, and Counted is when they were read from the store.
 	Scopes  []Scope   `json:"scopes,omitempty"`
 	Counted time.Time `json:"counted,omitzero"`
+	// Selections find the counted requests among the traces. They are nil unless the store has counted them.
+	Selections []harm.Selection `json:"selections,omitempty"`
 	// FormerOrigins has the origins from before its cause returned, until traces show the present ones.
 	FormerOrigins []api.IncidentOrigin `json:"former_origins,omitempty"`
 	// Parts has its episodes, if there are several. Announced is set only in those.
@@ -115,6 +117,7 @@ func (r *Record) takeOver(old *Record) {
 	}
 	if r.Counted.IsZero() && old.Requests > r.Requests {
 		r.Requests, r.Slow, r.Counts = old.Requests, old.Slow, old.Counts
+		r.Selections = old.Selections
 		r.WorstHit, r.ConsumerCount = old.WorstHit, max(r.ConsumerCount, old.ConsumerCount)
 	}
 	if old.ReportedUsers > r.ReportedUsers {

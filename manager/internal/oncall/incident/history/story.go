@@ -3,7 +3,6 @@ package history
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
@@ -61,7 +60,7 @@ func Combine(parts []Record) Record {
 	if more := len(all) - harm.MaxNamed; more > 0 {
 		r.Summary = append(r.Summary, api.Phrase{Text: " Its page lists " + words.Plural(more, "further episode") + "."})
 	}
-	r.Announced, r.Scopes, r.AtEndpoints = time.Time{}, nil, nil
+	r.Announced, r.Scopes, r.AtEndpoints, r.Selections = time.Time{}, nil, nil, nil
 	return r
 }
 
@@ -110,12 +109,14 @@ func (r *Record) SetEpisodes() {
 	r.Episodes = nil
 	r.Counts = r.CountsByKind()
 	lead := ranked(r.AllParts())[0]
-	for _, p := range r.AllParts() {
+	for i, p := range r.AllParts() {
 		e := api.IncidentEpisode{
 			Kind: p.Kind, Severity: p.Severity, Summary: p.Summary, Change: p.Change, Since: p.Since, Until: p.Until,
 			Cause: p.Cause, Reason: p.Reason, Origins: p.Origins, Rollout: p.Rollout, Ending: p.Ending, Announced: p.Announced,
 			Backends: p.Backends, Endpoints: p.Endpoints, EndpointCount: p.EndpointCount, Counts: p.CountsByKind(),
+			Certainty: api.CertaintyOf(p.Estimated, p.AtLeast),
 		}
+		e.Harm = r.linkedCounts(e.Counts, i+1)
 		e.Slow, e.Missing = e.Counts[api.HarmSlow], e.Counts[api.HarmMissing]
 		e.Failed = e.Counts.Total() - e.Slow - e.Missing
 		isLead := p.Since.Equal(lead.Since) && p.Kind == lead.Kind && p.Cause == lead.Cause
@@ -128,17 +129,4 @@ func (r *Record) SetEpisodes() {
 		}
 	}
 	r.Severity = cmp.Or(present, r.Severity)
-}
-
-// MakeCard returns the texts that a list shows of a record with its episodes.
-func (r *Record) MakeCard() api.IncidentCard {
-	card := api.IncidentCard{Cause: r.Cause, Requests: r.HarmedRequests()}
-	// The first sentence ends with the place and a colon, the cause, and a period.
-	const causeAndPeriod = 2
-	at := slices.IndexFunc(r.Summary, func(p api.Phrase) bool { return strings.HasSuffix(p.Text, ": ") })
-	if r.OfTraffic() && at >= 0 && at+causeAndPeriod < len(r.Summary) {
-		card.Cause = strings.TrimLeft(r.Summary[at].Text, ",: ") + r.Summary[at+1].Text
-		card.Findings = r.Summary[at+causeAndPeriod+1:]
-	}
-	return card
 }

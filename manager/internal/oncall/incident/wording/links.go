@@ -55,7 +55,7 @@ func SetLinks(in *api.Incident, lead *harm.Finding, hasSeveralGroups bool) (harm
 	if lead.Status != 0 && !harmed.Slow {
 		harmed.Status = strconv.Itoa(lead.Status)
 	}
-	if in.Reason == string(reason.NoRoute) { // such requests have no route
+	if lead.Symptom.Reason == reason.NoRoute { // such requests have no route
 		scope.Del("route")
 	}
 	if in.EndpointCount != 1 && len(in.Backends) <= harm.MaxListed {
