@@ -140,6 +140,7 @@ function makeHealth(scene, nodes, now) {
   const [subject, cause] = ["About 15 % of requests to GET /v1/stock/{id}", "status 503 from backend stock.internal:8083"];
   const incident = {
     ...failing, title: "Failed requests to GET /v1/stock/{id}", cause, kind: "failing", backends: ["stock.internal:8083"], requests: 5210, consumer_count: 4, consumers: [{ name: "acme", requests: 3100 }], returns: 1,
+    card: { state: "ongoing", worst: "critical", times: "about", cause, harm: { requests: "5210 requests", who: "acme and 3 others", sentence: "Affected: 5210 requests and 4 consumers." } },
     summary: [{ text: subject, severity: failing.severity, link: failing.link }, { text: " have failed since " }, { time: since }, { text: `: ${cause}.` }],
   };
   return {

@@ -96,7 +96,7 @@ test("the availability has its outage, its unreported time and the backends' 4xx
   const html = page("/objectives", "viewer", { [path]: { items: [shop] } });
   const text = textOf(html);
   expect(text).toContain("Nov 1, 2026 up to and including Nov 30, 2026");
-  expect(text).toContain("&lt;b>shop 99.899 % 1 h 2 min 5 s 99.899 % 1 h 1 min 5 s about 2 h");
+  expect(text).toContain("&lt;b>shop 99.899 % about 1 h 2 min 5 s 99.899 % about 1 h 1 min 5 s about 2 h");
   expect(html).toContain('data-value="1000000"');
   expect(html).toContain(`/incidents?group=-&amp;from=${Date.parse(iso(2026, 11, 3)) / 1000}`);
   expect(text).toContain("1 had a backend's 4xx that the gateway turned into 500. If those counted as good, 99.9 %");
@@ -126,6 +126,6 @@ test("the objectives follow the month", () => {
     "/v1/objectives": { items: [{ ...counts, state: "missed", requests: 437, left: -1 }] },
   };
   const text = textOf(page(`/objectives?${query}`, "viewer", data));
-  expect(text).toContain("shop 99 % met 1 min 30 s");
+  expect(text).toContain("shop 99 % met about 1 min 30 s");
   expect(text).not.toMatch(/missed|437/);
 });

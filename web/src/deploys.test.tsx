@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import type { Deploy, Event, Incident, Me } from "./api";
-import { beganWith, deployPath, deploysPath, exampleParams, markOf, marksScope } from "./deploys";
+import type { Deploy, Event, Me } from "./api";
+import { deployPath, deploysPath, exampleParams, markOf, marksScope } from "./deploys";
 import { node, NOW, overview } from "./fixtures";
-import { page, tag } from "./fixtures.render";
+import { page } from "./fixtures.render";
 import { incidentPath, needs, rolloutsPath } from "./resources";
 import { parseRoute, windowOf } from "./routes";
 
@@ -110,30 +110,11 @@ test("the marks of a deploy lead to it", () => {
   expect(markOf({ ...event, id: 9, kind: "deploy.failed", data: failed })).toEqual({ href: "/deploys/7" });
 });
 
-test("only an incident that followed a deploy at once began with it", () => {
-  const draw = (since: string): string => {
-    const incident: Partial<Incident> = {
-      id: "2",
-      severity: "critical",
-      since,
-      change: [{ text: "Version", link: "/deploys/7" }],
-    };
-    return page("/incidents/2", overview([]), NOW, as("viewer"), {
-      [incidentPath("2")]: incident,
-      [deployPath("7")]: failed,
-    });
-  };
-  const html = draw(ago(29.5));
-  expect(html).toMatch(/which failed its check\..*shop ran 1\.4\.0\..*data-testid="cause"/);
-  expect(tag(draw(ago(5)), "began-with")).toBe("");
-});
-
-test("an episode that follows a rollback and its pass did not begin with it", () => {
-  const rollback = { ...failed, result: "pass", started: ago(10), decided: ago(9) } as const;
-  const change = [{ text: "Version", link: "/deploys/7" }];
-  const incidentWith = (since: string) => ({ since: ago(12), episodes: [{ since, change }] }) as Incident;
-  expect(beganWith(incidentWith(ago(8.5)), rollback)).toBe(false);
-  expect(beganWith(incidentWith(ago(9.5)), rollback)).toBe(true);
+test("an incident leads with the deploy that it began with", () => {
+  const sentence = [{ text: "Began with " }, { text: "the deploy", link: "/deploys/7" }];
+  const incident = { id: "2", severity: "critical", since: ago(5), began_with: { sentence } };
+  const html = page("/incidents/2", overview([]), NOW, as("viewer"), { [incidentPath("2")]: incident });
+  expect(html).toMatch(/Began with .*href="\/deploys\/7".*data-testid="cause"/);
 });
 
 test("a chart has only the marks of its services", () => {

@@ -1,11 +1,11 @@
 // What the page says of deploys, and where it leads from them. Pure functions.
 
-import type { Deploy, DeployFinding, DeployList, Event, Incident, Node, RequestList } from "./api";
+import type { Deploy, DeployFinding, DeployList, Event, Node, RequestList } from "./api";
 import type { Selection } from "./links";
 import { scopeOfGroups } from "./members";
 import { exact, parseTime, seconds } from "./format";
 import { during, type Path } from "./need";
-import { type Fixed, fixed, type Params, parseRoute, type Window } from "./routes";
+import { type Fixed, fixed, type Params, type Window } from "./routes";
 import type { Search } from "./search";
 import { admits } from "./terms";
 
@@ -47,28 +47,6 @@ export function markOf(e: Event, namesService = false): { label?: string; href?:
   if (e.kind === "deploy.failed") return { href };
   const change = isRestart(d) ? "restart" : versionName(d.version);
   return { href, label: namesService ? `${e.display_name ?? d.service}: ${change}` : change };
-}
-
-/** The id of the deploy that an incident names as the change before it. */
-export function deployIDOf(i: Incident | undefined): string | undefined {
-  const routes = (i?.change ?? []).map((p) => parseRoute(p.link ?? ""));
-  return routes.find((r) => r.page === "deploy")?.id;
-}
-
-/** Harm that begins this soon after a deploy has begun with it, in milliseconds. */
-const PROMPT = 120_000;
-
-/**
- * An incident names any deploy of the hour before it. It began with one only if it followed at once, or in time to fail it.
- * Of several episodes, the last one that names the deploy decides. One that began after a pass did not begin with the deploy.
- */
-export function beganWith(i: Incident, d: Deploy): boolean {
-  const episode = i.episodes?.findLast((e) => e.change?.some((p) => p.link === deployHref(d.id)));
-  const since = Date.parse((episode ?? i).since);
-  if (d.result === "pass" && since >= (parseTime(d.decided) ?? Infinity)) return false;
-  const lastVerdict = d.follow_up?.result === "fail" ? d.follow_up : d;
-  const failedAt = lastVerdict.result === "fail" ? parseTime(lastVerdict.decided) : undefined;
-  return since - Date.parse(d.started) <= PROMPT || (failedAt !== undefined && since <= failedAt);
 }
 
 /** A deploy is judged within this many seconds, unless its gateways export seldom. */

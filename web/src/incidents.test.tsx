@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 import { manualHref } from "./manual";
-import type { Incident, KeptRequest, Me } from "./api";
+import type { HarmCount, Incident, IncidentCard, KeptRequest, Me } from "./api";
 import { parseMatchers } from "./matchers";
 import { activity, backend, iso, node, NOW, overview, reason, service, traffic, trafficRow } from "./fixtures";
 import { answered, page, tag } from "./fixtures.render";
@@ -16,9 +16,13 @@ const viewer: Me = { name: "vic", role: "viewer", rights: [] };
 const ENDPOINT = "/endpoint?method=GET&route=%2Faccount";
 const PAST = "from=1795300000&to=1795303600";
 
+const LINK = "/requests?group=default&harm=failed&incident=7&since=2026-11-21T22%3A00%3A00Z";
+const failed: HarmCount = { kind: "failed", name: "Failed requests", requests: 1234, link: LINK };
+const harm = { counts: [failed], all: failed, requests: "1,234 requests", who: `${evil} and 6 others`, sentence: "Affected: 1,234 requests and 7 consumers." };
+const card: IncidentCard = { state: "ongoing", worst: "critical", times: "about", cause: evil, harm };
 const incident: Incident = {
   id: "7", title: evil, groups: ["default"], key: "k", kind: "failing", severity: "critical", summary: [{ text: evil, link: ENDPOINT }], since: iso(NOW - 60_000), cause: evil, requests: 1234,
-  counts: { failed: 1234 }, card: { cause: evil, requests: "1,234 requests" },
+  counts: { failed: 1234 }, card,
   consumer_count: 7, consumers: [{ name: evil, requests: 900 }], returns: 2,
   endpoints: [{ group: "default", method: "GET", route: "/account" }], backends: ["b:1"], nodes: ["n-1"],
   link: ENDPOINT, examples: "/requests?reason=unknown_key",
@@ -43,6 +47,7 @@ const RESPONSES: Record<string, unknown> = {
   "/v1/requests": { items: [request] },
   "/v1/incidents": { items: [{ ...incident, since: iso(1795301000_000), until: iso(1795301300_000) }] },
   "/v1/incidents/7": { ...incident, origins: [origin], example_requests: [request], timeline: [{ time: iso(NOW), kind: "note", actor: evil, text: evil }] },
+  "/v1/requests/summary": { requests: 200, counted: 1234, difference: "Some have expired.", traffic_link: "/traffic?status=500&until=1m", traffic_is_same: true },
   "/v1/clients": { since: iso(NOW), busiest: ranking, rejected: ranking },
   "/v1/nodes/n-1/logs": { items: [{ first: iso(NOW), last: iso(NOW), count: 3, level: "error", source: "worker", message: evil }] },
   "/jaeger/api/traces/t1": { data: [{ traceID: "t1", processes: {}, spans: [span] }] },
@@ -77,7 +82,7 @@ describe("during an incident", () => {
     expect(html).not.toContain("hop-origin");
   });
   test("an end without a recovery says so", () => {
-    const closed = { ...incident, until: iso(Date.now()), ending: "It has not recovered." };
+    const closed = { ...incident, until: iso(Date.now()), ending: "It has not recovered.", card: { ...card, state: "closed" } };
     const data = { "/v1/incidents/7": closed, [read(`/alerts?${PAST}`, admin)[0] ?? ""]: { items: [closed] } };
     expect(page("/incidents/7", o, NOW, admin, data)).toContain(closed.ending);
     expect(page(`/?${PAST}`, o, NOW, admin, data)).toContain("closed, no recovery seen");
@@ -89,8 +94,8 @@ describe("during an incident", () => {
   test("its card has the origin, and nothing is said twice", () => {
     const sentence = ["All requests", " have failed", " on gw-1: ", "timeout", ".", " The errors begin in payments."].map((text) => ({ text }));
     const change = [{ text: " It began with a rollout." }];
-    const card = { cause: "on gw-1: timeout", findings: sentence.slice(-1) };
-    const incidents = [{ ...incident, cause: "timeout", summary: sentence, change, card }];
+    const found = { ...card, cause: "on gw-1: timeout", findings: sentence.slice(-1) };
+    const incidents = [{ ...incident, cause: "timeout", summary: sentence, change, card: found }];
     const html = page("/", overview([node("n-1")], [], { health: { summary: [...sentence, ...change, ...summary], attention: [], incidents } }), NOW, admin);
     expect(html).toMatch(/on gw-1: timeout.*begin in payments.*with a rollout/);
     for (const text of ["timeout", "begin in payments", "with a rollout"]) expect(html.split(text)).toHaveLength(2);
@@ -98,7 +103,7 @@ describe("during an incident", () => {
     expect(oncePerIncident(events).map((e) => e.id)).toEqual([0, 1]);
   });
   test.each(["/", ENDPOINT])("%s has the count of the chart's moment", (path) => {
-    const data = Object.entries(answered(path, traffic(row))).map(([key, answer]) => [key, { ...(answer as object), incidents: [{ ...incident, card: { requests: "700 requests" } }] }]);
+    const data = Object.entries(answered(path, traffic(row))).map(([key, answer]) => [key, { ...(answer as object), incidents: [{ ...incident, card: { harm: { requests: "700 requests", sentence: "700 requests" } } }] }]);
     const html = page(path, o, NOW, admin, Object.fromEntries(data));
     expect(html).toMatch(/700\srequests/);
     expect(html).not.toContain("1,234");
@@ -109,16 +114,31 @@ describe("during an incident", () => {
     expect(offered({ ...viewer, rights: ["operator@other"] })).toEqual(["report"]);
   });
   test("its episodes are told in order, and its operators can declare it usual", () => {
-    const first = { kind: "failing", severity: "critical", summary: [{ text: evil }], since: iso(NOW - 60_000), counts: { failed: 177 } };
-    const data = { "/v1/incidents/7": { ...incident, episodes: [first, { ...first, since: iso(NOW), severity: "warning", counts: { slow: 40 } }] } };
+    const first = { kind: "failing", severity: "critical", summary: [{ text: evil }], since: iso(NOW - 60_000), harm: [{ ...failed, requests: 177 }] };
+    const data = { "/v1/incidents/7": { ...incident, episodes: [first, { ...first, since: iso(NOW), severity: "warning", harm: [{ name: "Slow requests", requests: 40, certainty: "at_least" }] }] } };
     const html = page("/incidents/7", o, NOW, admin, data);
-    expect(html).toMatch(/data-testid="usual".*critical, failed requests: 177<.*warning, slow requests: 40</);
+    expect(html).toMatch(/data-testid="usual".*critical.*failed requests: <a [^>]*data-count="177".*warning.*slow requests: ≥\s40</);
     expect(html).not.toContain("<img src=x");
     expect(tag(page("/incidents/7", o, NOW, viewer, data), "usual")).toBe("");
   });
-  test("its page counts each kind apart", () => {
-    const data = { "/v1/incidents/7": { ...incident, counts: { slow: 160, failed: 80 }, at_least: true } };
-    expect(page("/incidents/7", o, NOW, admin, data)).toMatch(/Failed requests, at least.*>80<.*Slow requests, at least.*>160</);
+  test.each(["/", ENDPOINT, "/incidents/7"])("%s follows only the manager's link to the counted requests", (path) => {
+    expect(draw(path)).toContain(`href="${LINK.replaceAll("&", "&amp;")}" data-count="1234"`);
+    expect(draw(path, viewer)).not.toContain("incident=7");
+  });
+  test("the list of its requests says how many it has, and why", () => {
+    const path = "/requests?group=default&incident=7&harm=failed";
+    expect(read(path, admin)).toContain("/v1/requests/summary?group=default&incident=7&harm=failed&limit=1&since=3600s");
+    expect(draw(path)).toMatch(/data-selected="200".*data-testid="why-fewer">Some have expired.*href="\/traffic\?status=500[^>]*data-count="1234"/);
+  });
+  test("its card, its row and its page keep a critical outage that slowness has followed", () => {
+    const slow: Incident = { ...incident, severity: "warning", card: { ...card, earlier: "Earlier, it was critical." } };
+    const data = { "/v1/incidents/7": slow, [read("/incidents", admin)[0] ?? ""]: { items: [slow] } };
+    const during = overview([node("n-1")], [], { health: { summary, attention: [], incidents: [slow] } });
+    for (const path of ["/", "/incidents", "/incidents/7"]) expect(page(path, during, NOW, admin, data)).toMatch(/Earlier, it was critical.*, was critical.*about \d/);
+  });
+  test("traces are searched by environment and group", () => {
+    expect(read("/traces?environment=staging&group=shop", admin).join()).toContain("environment=staging&group=shop");
+    expect(draw("/traces?environment=staging")).not.toContain("not filtered");
   });
   test("missing traffic can be declared usual after its end, once", () => {
     const ended = { ...incident, until: iso(NOW), counts: { missing: 900 } };
@@ -155,12 +175,18 @@ describe("between two outages", () => {
     expect(html).not.toMatch(/item-bad|needs attention/i);
   });
   test.each([[1, true], [11, false]])("%d minutes after its end, an incident is on the overview and has its buttons: %s", (minutes, want) => {
-    const ended = { ...incident, until: iso(Date.now() - minutes * 60_000) };
+    const ended = { ...incident, until: iso(Date.now() - minutes * 60_000), card: { ...card, state: "ended" } };
     const data = { "/v1/incidents/7": ended, "/v1/incidents?since=900s": { items: [ended] }, "/v1/alerts": {} };
     const html = page("/incidents/7", calm, NOW, admin, data);
     expect(tag(html, "acknowledge") !== "").toBe(want);
     expect(tag(html, "silence")).not.toBe(""); // What it was about can still be silenced.
     expect(/may return.*class="course"/.test(page("/", calm, NOW, admin, data))).toBe(want);
+  });
+  test("the overview lists each incident once, also while the stream lags", () => {
+    const endedAgo = (id: string, minutes: number) => ({ ...incident, id, since: iso(NOW - minutes), until: iso(Date.now() - minutes * 60_000) });
+    const data = { "/v1/incidents?since=900s": { items: [endedAgo("7", 0), endedAgo("6", 1), endedAgo("5", 12)] } };
+    const listed = [...page("/", o, NOW, admin, data).matchAll(/href="\/incidents\/(\d)"[^>]*data-testid="incident"/g)];
+    expect(listed.map(([, id]) => id)).toEqual(["7", "6", "5"]);
   });
 });
 

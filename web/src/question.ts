@@ -118,7 +118,7 @@ export function atMomentOf<T extends Incident>(answer: Answer | undefined, i: T)
   if (!answer?.incidents) return i;
   const then = answer.incidents.find((other) => (other.id ? other.id === i.id : other.key === i.key));
   const episodes = then?.episodes?.length === i.episodes?.length ? then?.episodes : i.episodes;
-  const card = { ...i.card, requests: then?.card?.requests };
+  const card = i.card && { ...i.card, harm: then?.card?.harm };
   return { ...i, requests: then?.requests, counts: then?.counts, card, consumers: then?.consumers ?? i.consumers, episodes };
 }
 

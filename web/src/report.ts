@@ -32,12 +32,12 @@ export function outageTime(seconds = 0): string {
   return units.flatMap(([n, unit]) => (n ? `${n}\u00a0${unit}` : [])).join(" ") || "0";
 }
 
-/** Writes an outage with its planned and its doubtful part. */
+/** Writes an outage with its planned and its doubtful part. Its ends are those of export intervals. */
 export function outageText(o: Outage | undefined): string {
   const part = (seconds: number | undefined, words: string): string[] =>
     seconds ? [seconds === o?.seconds ? words : `${outageTime(seconds)} ${words}`] : [];
   const parts = [...part(o?.planned_seconds, "planned"), ...part(o?.silent_seconds, "perhaps only telemetry")];
-  return outageTime(o?.seconds) + (parts.length > 0 ? ` (${parts.join(", ")})` : "");
+  return about(Boolean(o?.seconds)) + outageTime(o?.seconds) + (parts.length > 0 ? ` (${parts.join(", ")})` : "");
 }
 
 export const unplanned = (o: Outage | undefined): number => (o ? o.seconds - o.planned_seconds : 0);

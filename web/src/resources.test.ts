@@ -38,7 +38,7 @@ describe("what views read", () => {
     const first = `/v1/requests?trace_id=${id}&limit=50`;
     expect(of(`/requests?trace_id=${id}&w=1h`)).toEqual([first]);
     expect(of(`/requests?trace_id=${id}`, me("admin"), new Map([[first, ready({ items: [] })]])).at(-1)).toBe(`/v1/requests?request_id=${id}&limit=50`);
-    expect(of("/requests?status=5xx&w=15m&limit=9999&sort=x").at(-1)).toBe("/v1/requests?status=5xx&limit=200&since=900s");
+    expect(of("/requests?status=5xx&w=15m&limit=9999&sort=x").at(-2)).toBe("/v1/requests?status=5xx&limit=200&since=900s");
   });
   test("names are escaped", () => expect(of("/config/a%2Fb%3F")).toContain("/v1/groups/a%2Fb%3F/revisions"));
   test("a rollout's evidence, once there is some", () => {

@@ -8,7 +8,7 @@ import type {
   LastMinute, License, ManagerGroup, Me, Node, NodeLogs, ObjectiveList, Quotas, ReasonList, RequestList, RequestSummary, RevisionList, Revocations, Rollout, RolloutList, SenderList, SessionList, SetupStepList, SilenceList, TokenList, TrafficList, Trouble, Verdict,
 } from "./api";
 import { availabilityPath, peaksPath, periodPath, trialPath } from "./availability";
-import { deployIDOf, deployPath, deploysPath, examplesPath } from "./deploys";
+import { deployPath, deploysPath, examplesPath } from "./deploys";
 import { exemplarsNeed } from "./exemplars";
 import { parseTime } from "./format";
 import { guessPath } from "./guess";
@@ -128,6 +128,12 @@ export function searchPaths(route: Route, data: NeedsOf["data"]): Path<RequestLi
   return second && body && !body.items?.length ? [path(search), path(second)] : [path(search)];
 }
 
+/** Counts all that the last of those searches finds. A search by id needs no count. */
+export function countPath(route: Route, data: NeedsOf["data"]): Path<RequestSummary> | undefined {
+  const { query } = parseRoute(searchPaths(route, data).at(-1) ?? "");
+  return byID(searchOf(query)) ? undefined : `/v1/requests/summary${withKeys(query, { limit: "1" })}`;
+}
+
 /** The API lists no more callers. */
 const MOST_CALLERS = 500;
 
@@ -144,9 +150,11 @@ export function tracesPath(route: Route): Path<JaegerList<JaegerTrace>> {
   const [s, w] = [searchOf(route.query), windowOf(route)];
   if (s.trace_id) return tracePath(s.trace_id.split("-")[1] ?? s.trace_id);
   const { service = "", operation = "", min = "", max = "" } = s;
+  const { environment = "" } = s;
+  const { group = "" } = singles(s);
   const tags = JSON.stringify(spanTags(s).tags);
   return withParams("/jaeger/api/traces", {
-    limit: String(limitOf(route.query, 500)), service, operation, minDuration: min, maxDuration: max, tags: tags === "{}" ? "" : tags, excludeService: service || operation || s.tags ? "" : "binnacle-manager",
+    limit: String(limitOf(route.query, 500)), service, environment, group, operation, minDuration: min, maxDuration: max, tags: tags === "{}" ? "" : tags, excludeService: service || operation || s.tags ? "" : "binnacle-manager",
     ...(w.kind === "fixed" ? { start: String(Math.floor(w.from * 1e6)), end: String(Math.ceil(w.to * 1e6)) } : { lookback: `${w.seconds}s` }),
   });
 }
@@ -311,8 +319,7 @@ export function needs(s: NeedsOf): Need[] {
     case "incident": {
       const incident = loaded(data, incidentPath(id)).body;
       const rollout = incidentRolloutPath(incident, me);
-      const deploy = deployIDOf(incident);
-      return [costly(incidentPath(id), 5000), ...members, ...(deploy ? [each(deployPath(deploy))] : []), ...(incident?.chart ? [answerNeed(questionAbout(incident))] : []), ...(rollout ? [each(rollout, 5000), each(groupsPath, 5000)] : [])];
+      return [costly(incidentPath(id), 5000), ...members, ...(incident?.chart ? [answerNeed(questionAbout(incident))] : []), ...(rollout ? [each(rollout, 5000), each(groupsPath, 5000)] : [])];
     }
     case "deploys":
       return [each(deploysPath(w, scope), 5000), ...picker, ...(may(me, "operator") ? [each(scoped(rolloutsPath, scope), 5000)] : [])];
@@ -335,7 +342,7 @@ export function needs(s: NeedsOf): Need[] {
     }
     case "requests": {
       const only = guessPath(query) ?? callersPath(s.route);
-      return [...(only ? [only] : searchPaths(s.route, data)).map(once), ...names]; // rows that move cannot be read or clicked
+      return [...(only ? [only] : [...searchPaths(s.route, data), countPath(s.route, data) ?? []].flat()).map(once), ...names]; // rows that move cannot be read or clicked
     }
     case "clients": {
       const node = query.get("node") ?? "";

@@ -8,6 +8,7 @@ const LABELS = {
   trace_id: "trace", request_id: "X-Request-Id", client: "client", consumer: "consumer", method: "method", path: "path", route: "endpoint", route_prefix: "endpoints below",
   status: "status", reason: "reason", result: "result", call_result: "result of a call",
   kind: "outcome", failed: "not served", slow: "unusually slow", group: "group", node: "node", revision: "revision", backend: "backend",
+  incident: "counted by incident", episode: "episode", harm: "harm",
   min: "longer than", max: "shorter than", environment: "environment", service: "service", operation: "operation", tags: "attributes",
 } as const;
 

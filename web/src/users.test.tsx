@@ -62,7 +62,12 @@ test("the chart of an incident of the first service has no other environment", (
 });
 
 test("an ended incident says so first, also if it was acknowledged", () => {
-  const ended = { ...incident, until: iso(Date.now()), acknowledged: { by: "ann", at: iso(NOW) } };
+  const ended = {
+    ...incident,
+    card: { state: "ended", worst: "critical" },
+    until: iso(Date.now()),
+    acknowledged: { by: "ann", at: iso(NOW) },
+  };
   const html = page("/", FLEET, NOW, ADMIN, { "/v1/incidents?since=900s": { items: [ended] } });
   expect(html).toMatch(/Ended: <\/span><strong>Checkout fails.*?ended .*?was critical/);
   expect(html).not.toContain("shape-bad");

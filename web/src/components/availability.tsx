@@ -70,7 +70,9 @@ function notesOf(a: Availability, now: number): string[] {
   const notes = caveatNotes(a.caveats, a.requests, a.failed, now);
   const silent = a.outage?.silent_seconds;
   if (silent)
-    notes.push(`For ${outageTime(silent)} of the outage no gateway reported, so perhaps only the telemetry was out.`);
+    notes.push(
+      `For about ${outageTime(silent)} of the outage no gateway reported, so perhaps only the telemetry was out.`,
+    );
   if (a.unreported_seconds > 0) notes.push("Requests that reached no gateway in the unreported time are in no count.");
   if (a.incomplete_since) notes.push(`The counts from ${when(parseTime(a.incomplete_since) ?? 0, now)} on have gaps.`);
   if (a.gaps?.some((gap) => gap.cause === "stopped")) {
@@ -195,7 +197,8 @@ function WorstIncidents({ list }: { list: readonly Availability[] }) {
     {
       key: "failed",
       label: "Failed",
-      figure: (r) => figure(COUNT, r.failed, Boolean(r.estimated && r.failed) && "about"),
+      figure: (r) =>
+        figure(COUNT, r.failed, r.failed > 0 && (r.estimated ? "about" : Boolean(r.at_least) && "at_least")),
     },
     { key: "uncounted", label: "Not counted", figure: uncountedOf },
     { ...timeColumn("silent", "Outage perhaps only of telemetry", (r) => r.outage.silent_seconds), hidden: true },

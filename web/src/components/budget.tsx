@@ -18,8 +18,9 @@ export function countColumn<T>(key: string, label: string, of: (row: T) => numbe
   return { key, label, figure: (row) => figure(COUNT, of(row)) };
 }
 
+/** A time in outage, whose ends are those of export intervals. */
 export function timeColumn<T>(key: string, label: string, seconds: (row: T) => number): FigureColumn<T> {
-  return { key, label, figure: (row) => figure(SECONDS, seconds(row)) };
+  return { key, label, figure: (row) => figure(SECONDS, seconds(row), seconds(row) > 0 && "about") };
 }
 
 /** The share of good requests. of returns all requests and the bad ones. */

@@ -22,7 +22,7 @@ function useNames(store: Store): Name[] {
   const members = useMembers(store);
   const isOfTraces = useStore(store, (s) => s.route.page === "traces");
   const named = (kind: "service" | "environment"): Name[] =>
-    isOfTraces ? [] : distinctNames(members, kind).map((name) => ({ kind, name, search: { [kind]: name } }));
+    isOfTraces && kind === "service" ? [] : distinctNames(members, kind).map((name) => ({ kind, name, search: { [kind]: name } }));
   return useMemo(() => [
     ...named("service"),
     ...named("environment"),

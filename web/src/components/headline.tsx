@@ -3,9 +3,9 @@
 import { useRef } from "preact/hooks";
 import type { Alert, Headline as HeadlineBody, Incident, Overview, ServiceHeadline, Trouble } from "../api";
 import { plural } from "../format";
-import { mayReturn } from "../health";
 import { SAME_TIME, viewHref } from "../links";
 import { type Answer, atMomentOf } from "../question";
+import { MOST_INCIDENTS } from "../recap";
 import { alertsPath, headlineNeed } from "../resources";
 import { ALL_SERVICES } from "../search";
 import { toneOfService, verdictOf } from "../services";
@@ -25,8 +25,6 @@ export function useHeadline(store: Store): HeadlineBody | undefined {
   return last.current;
 }
 
-const MOST_INCIDENTS = 5;
-
 interface HeadlineProps {
   store: Store;
   overview: Overview;
@@ -34,18 +32,17 @@ interface HeadlineProps {
   troubles: readonly Trouble[];
   /** The alerts whose incidents have ended. */
   held: readonly Alert[];
-  past: readonly Incident[];
+  /** The critical incidents that have just ended. */
+  ended: readonly Incident[];
   answer: Answer | undefined;
 }
 
-export function Headline({ store, overview, services, troubles, held, past, answer }: HeadlineProps) {
+export function Headline({ store, overview, services, troubles, held, ended, answer }: HeadlineProps) {
   const { incidents: current = [] } = overview.cluster.health ?? {};
   const { remarks = [] } = overview;
   const now = managerNow(store.state, Date.now());
   const areAlertsUnread = useData(store, alertsPath).state === "loading";
 
-  const isCurrent = (i: Incident): boolean => current.some((c) => c.key === i.key);
-  const ended = past.filter((i) => i.severity === "critical" && mayReturn(i, now) && !i.silenced_by && !isCurrent(i));
   const cards = (some: readonly Incident[]) => some.slice(0, MOST_INCIDENTS).map((i) => atMomentOf(answer, i));
   const lines = troubles.filter((t) => !t.incident);
   const isSure = !areAlertsUnread && remarks.length + current.length + ended.length + held.length === 0;
@@ -65,7 +62,7 @@ export function Headline({ store, overview, services, troubles, held, past, answ
           </a>
         </p>
       )}
-      {current[0] && <Example store={store} incident={current[0]} />}
+      {current[0] && <Example store={store} incident={atMomentOf(answer, current[0])} />}
       <Attention lines={lines.filter(needsAction)} now={now} />
       <Services store={store} services={services} course={answer?.course} now={now} />
       <Notes lines={lines.filter((t) => !needsAction(t))} now={now} />

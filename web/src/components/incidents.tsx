@@ -1,8 +1,9 @@
 // Incidents: the manager's sentences about them, an example request, and their history.
 
 import { useMemo, useState } from "preact/hooks";
-import type { Incident, Phrase } from "../api";
-import { and, exact, parseTime, plural, span, when } from "../format";
+import type { Incident, IncidentState, Phrase } from "../api";
+import { DURATION, figure, write } from "../figure";
+import { exact, parseTime, plural, when } from "../format";
 import { mayReturn, TONES, worstOf } from "../health";
 import { traceHref, trafficHref } from "../links";
 import { scopeOfGroups } from "../members";
@@ -12,6 +13,7 @@ import { around, incidentHref, type Window, windowLabel } from "../routes";
 import type { Search } from "../search";
 import { managerNow, type Store, useData, useNow, useStore, useWindow } from "../store";
 import { Pending } from "./act";
+import { CountLink } from "./harmcount";
 import { Shape, Time } from "./marks";
 import { UserLinks } from "./userlinks";
 
@@ -41,29 +43,18 @@ export function useIncidents(store: Store, ended = false): readonly Incident[] {
 /** The time that the links of an incident show. now is in milliseconds. */
 export const timeOf = ({ since, until }: Incident, now: number): Window => around(Date.parse(since) / 1000, until ? Date.parse(until) / 1000 : undefined, now / 1000);
 
-export const lasted = (i: Incident, now: number): string => span((parseTime(i.until) ?? now) - (parseTime(i.since) ?? now));
+export const lasted = (i: Incident, now: number): string => write(figure(DURATION, ((parseTime(i.until) ?? now) - (parseTime(i.since) ?? now)) / 1000, i.card?.times));
 
-/** Names the consumers that were hit worst, and counts the others. */
-function whom({ consumers = [], consumer_count: count = 0, reported_users: users }: Incident): string {
-  if (count === 0) return users ? `at least ${plural(users, "user")}` : "";
-  const names = consumers.slice(0, 2).map((c) => c.name);
-  return and(count > names.length ? [...names, plural(count - names.length, names.length > 0 ? "other" : "consumer")] : names);
-}
-
-/** What stands before the title of an incident that is over. */
-export const endingOf = (i: Incident): string => (!i.until ? "" : i.ending || i.usual_since ? "Closed" : "Ended");
-
-function stateOf(i: Incident, now: number): string {
-  if (i.until && (i.ending || i.usual_since)) return "closed, no recovery seen";
-  if (i.until) return `ended ${when(Date.parse(i.until), now)}`;
-  if (i.acknowledged) return "acknowledged";
-  return i.silenced_by ? "silenced" : "ongoing";
-}
+/** What stands before the title. */
+export const ENDINGS: Record<IncidentState, string> = { ongoing: "", ended: "Ended: ", closed: "Closed: " };
 
 /** An incident that is over has no color, and its severity comes second. */
 function Status({ incident: i, now }: { incident: Incident; now: number }) {
-  if (i.until) return <span>{stateOf(i, now)}<small>was {i.severity}{!i.ending && !i.usual_since && mayReturn(i, now) && ", may return"}</small></span>;
-  return <span><Shape tone={TONES[i.severity]} /> {i.severity}<small>{stateOf(i, now)}</small></span>;
+  const { state = "ongoing", worst = i.severity } = i.card ?? {};
+  if (state === "closed") return <span>closed, no recovery seen<small>was {worst}</small></span>;
+  if (state === "ended") return <span>ended {when(parseTime(i.until) ?? now, now)}<small>was {worst}{mayReturn(i, now) && ", may return"}</small></span>;
+  const handling = i.acknowledged ? "acknowledged" : i.silenced_by ? "silenced" : state;
+  return <span><Shape tone={TONES[i.severity]} /> {i.severity}<small>{handling}{worst !== i.severity && `, was ${worst}`}</small></span>;
 }
 
 /** The origin, and the change before the start. The card is a link, so they have none. */
@@ -86,10 +77,10 @@ export function IncidentList({ store, incidents, cards }: { store: Store; incide
       {incidents.map((i) => (
         <li key={i.key + i.since}>
           <a href={incidentHref(i)} class={i.until ? undefined : `lasts lasts-${TONES[i.severity]}`} data-testid="incident">
-            <span>{i.until && <span class="ended">{endingOf(i)}: </span>}<strong>{i.title}</strong><small>{i.card?.cause}</small></span>
+            <span><span class="ended">{i.card && ENDINGS[i.card.state]}</span><strong>{i.title}</strong><small>{i.card?.cause}</small>{i.card?.earlier && <small>{i.card.earlier}</small>}</span>
             <Status incident={i} now={now} />
             <span>{lasted(i, now)}<small>{i.until ? "from" : "since"} <Time at={parseTime(i.since)} now={now} /></small></span>
-            <span>{whom(i)}<small data-testid="affected">{i.card?.requests}</small></span>
+            <span>{i.card?.harm?.who}<small data-testid="affected">{i.card?.harm?.requests}</small></span>
             {cards && <Findings incident={i} now={now} />}
           </a>
         </li>
@@ -100,11 +91,11 @@ export function IncidentList({ store, incidents, cards }: { store: Store; incide
 
 /** Says how many requests and consumers an incident has harmed, who was hit worst, and how often it returned. */
 function Harm({ incident: i, now }: { incident: Incident; now: number }) {
-  const counts = [i.card?.requests, i.reported_users && `at least ${plural(i.reported_users, "reported user")}`, i.consumer_count && plural(i.consumer_count, "consumer")].filter(Boolean).join(" and ");
+  const counts = i.card?.harm?.sentence;
   if (!counts && !i.returns) return null;
   return (
     <p class="harm" data-testid="harm">
-      {counts && `Affected: ${counts}.`}
+      {counts}
       {i.consumers?.map((c, n, all) => (
         <span key={c.name}>{n === 0 ? " Worst hit: " : ", "}<a href={trafficHref({ ...scopeOfGroups(i.groups), consumer: c.name }, timeOf(i, now))}><bdi>{c.name}</bdi></a> ({c.estimated && "about "}{exact(c.requests)}){n === all.length - 1 && "."}</span>
       ))}
@@ -116,12 +107,13 @@ function Harm({ incident: i, now }: { incident: Incident; now: number }) {
 /** Links to the newest request of a current incident, with its error text, and to all of them. */
 export function Example({ store, incident }: { store: Store; incident: Incident }) {
   const r = useData(store, examplePath(incident)).body?.items?.[0];
-  if (!incident.examples) return null;
+  const all = incident.card?.harm?.all;
+  if (!incident.examples && !all) return null;
   return (
     <p class="example">
       {r && <a href={traceHref(r, scopeOfGroups(incident.groups), timeOf(incident, managerNow(store.state, Date.now())))} data-testid="example">Example: {r.method} {r.path}</a>}
       {r?.error && <code class="errortext">{r.error}</code>}
-      <a href={incident.examples} data-testid="examples">All affected requests</a>
+      {all && <CountLink store={store} count={all} label="All affected requests" testid="examples" />}
       <UserLinks store={store} incident={incident} label="All affected users" />
     </p>
   );

@@ -7,11 +7,11 @@ import type { Incident, IncidentDetail, IncidentEpisode, TimelineEntry } from ".
 import { versionOf } from "../client";
 import { Act, Pending, Progress } from "../components/act";
 import { useAnswer } from "../components/course";
-import { BeganWithDeploy, useDeployBehind } from "../components/deploys";
 import { ExampleRequest } from "../components/examplerequest";
 import { Fact, Facts, Gone } from "../components/facts";
+import { CountLink } from "../components/harmcount";
 import { IncidentCharts } from "../components/incidentchart";
-import { endingOf, lasted, Phrases, sentenceOf, timeOf } from "../components/incidents";
+import { ENDINGS, lasted, Phrases, sentenceOf, timeOf } from "../components/incidents";
 import { Shape, Time } from "../components/marks";
 import { Origins } from "../components/origins";
 import { useMembers, useScope } from "../components/names";
@@ -54,20 +54,22 @@ function Report({ store, incident, now }: { store: Store; incident: IncidentDeta
   const listed = useScope(store);
   const listsUsers = useUserHrefs(store, i).length > 0;
   const consumers = mayReadConsumers(store.state.me, i.groups) && consumersHref(incident, question.filters, now);
-  const deploy = useDeployBehind(store, i);
+  const { card, began_with: deploy } = i;
+  const about = card?.times ? "about " : "";
   return (
     <>
       <section aria-labelledby="title">
-        <header class="bar"><h1 id="title"><span class="crumb"><a href={viewHref("incidents", listed, SAME_TIME)}>Incident</a> {i.id} / </span>{i.until && `${endingOf(i)}: `}{i.title}</h1></header>
-        {deploy && <BeganWithDeploy d={deploy} />}
+        <header class="bar"><h1 id="title"><span class="crumb"><a href={viewHref("incidents", listed, SAME_TIME)}>Incident</a> {i.id} / </span>{card && ENDINGS[card.state]}{i.title}</h1></header>
+        {deploy && <p class="cause" data-testid="began-with"><strong><Phrases phrases={deploy.sentence ?? []} now={now} /></strong></p>}
         <p class="cause" data-testid="cause"><Phrases phrases={sentenceOf(i)} now={now} link={then} /></p>
+        {card?.earlier && <p class="note concern" data-testid="earlier">{card.earlier}</p>}
         {i.until && i.ending && <p class="note concern" data-testid="ending"><strong>{i.ending}</strong></p>}
         <Facts>
-          <Fact name="Severity">{i.until ? "was" : <Shape tone={TONES[i.severity]} />} {i.severity}</Fact>
-          <Fact name="Start"><Time at={since} now={now} exact /></Fact>
-          <Fact name="End" testid="incident-end">{until ? <Time at={until} now={now} exact /> : "ongoing"}</Fact>
+          <Fact name="Severity">{i.until ? "was" : <Shape tone={TONES[i.severity]} />} {i.severity}{card?.earlier && `, was ${card.worst}`}</Fact>
+          <Fact name="Start">{about}<Time at={since} now={now} exact /></Fact>
+          <Fact name="End" testid="incident-end">{until ? <>{about}<Time at={until} now={now} exact /></> : "ongoing"}</Fact>
           <Fact name="Duration">{lasted(i, now)}</Fact>
-          <Affected i={i} />
+          {card?.harm?.counts?.map((c) => <Fact key={c.kind} name={c.name} testid="affected"><CountLink store={store} count={c} /></Fact>)}
           {i.reported_users && <Fact name="Reported users, at least" testid="users">{listsUsers ? <UserLinks store={store} incident={i} label={exact(i.reported_users)} /> : exact(i.reported_users)}</Fact>}
           {i.consumer_count && <Fact name="Consumers">{consumers ? <a href={consumers} data-testid="all-consumers">{exact(i.consumer_count)}</a> : exact(i.consumer_count)}</Fact>}
           {i.caused_by && <Fact name="Caused by"><a href={trafficHref({ ...scope, consumer: i.caused_by }, time)}><bdi>{i.caused_by}</bdi></a></Fact>}
@@ -81,7 +83,7 @@ function Report({ store, incident, now }: { store: Store; incident: IncidentDeta
       {i.warnings?.map((w) => <p key={w} class="problem">{w}</p>)}
       {i.origins && <Origins origins={i.origins} scope={scope} time={time} followsDeploy={deploy !== undefined && deploy.result !== "pass"} />}
       {i.episodes && i.episodes.length > 1 && (
-        <Part title="Episodes" timed>{i.episodes.map((e) => <Episode key={e.since + e.cause} e={e} now={now} />)}</Part>
+        <Part title="Episodes" timed>{i.episodes.map((e) => <Episode key={e.since + e.cause} store={store} e={e} about={about} now={now} />)}</Part>
       )}
       {i.chart && <IncidentCharts store={store} incident={incident} got={traffic} />}
       <div class="parts">
@@ -101,43 +103,13 @@ function Report({ store, incident, now }: { store: Store; incident: IncidentDeta
         )}
       </div>
       {i.example_requests && (
-        <Part title="Example requests" timed more={i.examples && <a href={then(i.examples)}>All affected requests</a>}>
+        <Part title="Example requests" timed more={card?.harm?.all && <CountLink store={store} count={card.harm.all} label="All affected requests" />}>
           {i.example_requests.map((r) => <ExampleRequest key={r.time + r.span_id} r={r} scope={scope} time={time} now={now} />)}
         </Part>
       )}
       {i.changes && <Part title="Changes before it" timed><Entries entries={i.changes} now={now} /></Part>}
       <Part title="Timeline" timed><Entries entries={i.timeline ?? []} now={now} /></Part>
       <NoteForm store={store} i={i} />
-    </>
-  );
-}
-
-/** The kinds of harm, in the order in which the manager tells them. */
-const KINDS = {
-  failed: "Failed requests",
-  incomplete: "Incomplete responses",
-  unanswered: "Unanswered requests",
-  rejected: "Rejected requests",
-  client_error: "Client errors",
-  redirected: "Redirected requests",
-  empty: "Empty responses",
-  slow: "Slow requests",
-  missing: "Missing requests",
-};
-
-/** The name and the count of each kind that some counts have. */
-function byKind(counts: Incident["counts"]): { kind: string; name: string; n: number }[] {
-  return Object.entries(KINDS).map(([kind, name]) => ({ kind, name, n: counts?.[kind] ?? 0 })).filter(({ n }) => n > 0);
-}
-
-/** Counts each kind of harm apart. */
-function Affected({ i }: { i: Incident }) {
-  const doubt = i.estimated ? ", about" : i.at_least ? ", at least" : "";
-  return (
-    <>
-      {byKind(i.counts).map(({ kind, name, n }) => (
-        <Fact key={kind} name={name + (kind === "missing" ? ", about" : doubt)} testid="affected">{exact(n)}</Fact>
-      ))}
     </>
   );
 }
@@ -159,13 +131,13 @@ function Part({ title, timed, more, children }: { title: string; timed?: boolean
   );
 }
 
-function Episode({ e, now }: { e: IncidentEpisode; now: number }) {
-  const counts = byKind(e.counts).map(({ kind, name, n }) => `${name.toLowerCase()}: ${kind === "missing" ? "about " : ""}${exact(n)}`);
+function Episode({ store, e, about, now }: { store: Store; e: IncidentEpisode; about: string; now: number }) {
   return (
     <li data-testid="episode">
-      <Time at={parseTime(e.since)} now={now} exact />
+      <span>{about}<Time at={parseTime(e.since)} now={now} exact /></span>
       <span>
-        <Phrases phrases={[...(e.summary ?? []), ...(e.change ?? [])]} now={now} />{e.ending && ` ${e.ending}`} <span class="aside">{[e.severity, ...counts].filter(Boolean).join(", ")}</span>
+        <Phrases phrases={[...(e.summary ?? []), ...(e.change ?? [])]} now={now} />{e.ending && ` ${e.ending}`}{" "}
+        <span class="aside">{e.severity}{e.harm?.map((c) => <span key={c.kind}>, {c.name.toLowerCase()}: <CountLink store={store} count={c} /></span>)}</span>
       </span>
     </li>
   );

@@ -13,11 +13,10 @@ import { SetupList } from "../components/setuplist";
 import { WindowPicker } from "../components/window";
 import { quantile } from "../figure";
 import { plural, rate, ratio } from "../format";
-import { mayReturn } from "../health";
 import { SAME_TIME, trafficHref, viewHref } from "../links";
-import { oncePerIncident } from "../recap";
+import { dividePast, oncePerIncident } from "../recap";
 import { ALL_SERVICES } from "../search";
-import { type Store, useEvents, useManaged, useNow, useStore, useWindow } from "../store";
+import { managerNow, type Store, useEvents, useManaged, useNow, useStore, useWindow } from "../store";
 import { rangeOf } from "../traffic";
 import { Empty } from "./empty";
 import { EventList } from "./events";
@@ -36,7 +35,8 @@ export function OverviewPage({ store }: { store: Store }) {
   const hasChosenRange = store.state.route.query.has("w") || !isLive;
   if (!overview.nodes?.length && !hasChosenRange && !isUrgent) return <Empty store={store} />;
 
-  const hasHistory = !isLive || past.some((i) => i.until && !mayReturn(i, Date.now()));
+  const current = overview.cluster.health?.incidents ?? [];
+  const { ended, history } = dividePast(past, current, managerNow(store.state, Date.now()));
   const { activity, grafana = "/senders#grafana" } = overview.cluster;
   return (
     <>
@@ -57,7 +57,7 @@ export function OverviewPage({ store }: { store: Store }) {
             services={headline?.services ?? []}
             troubles={troubles}
             held={held}
-            past={past}
+            ended={ended}
             answer={got.body}
           />
         ) : (
@@ -83,7 +83,9 @@ export function OverviewPage({ store }: { store: Store }) {
           <NodesTable store={store} whole={false} traffic={got.body?.tables[2]} />
         </section>
       </div>
-      {hasHistory && <IncidentHistory store={store} keep={(i) => !isLive || Boolean(i.until)} />}
+      {(!isLive || history.length > 0) && (
+        <IncidentHistory store={store} keep={(i) => !isLive || history.includes(i)} />
+      )}
       <Latest store={store} />
       {isUrgent && <SetupList store={store} />}
     </>

@@ -4,6 +4,7 @@ import { useEffect, useMemo } from "preact/hooks";
 import { mayReadConsumers } from "../access";
 import { Pending } from "../components/act";
 import { Choice, Select } from "../components/choices";
+import { Counted } from "../components/counted";
 import { Filters } from "../components/filters";
 import { Notices } from "../components/notices";
 import { RequestTable, TraceTable } from "../components/requests";
@@ -13,6 +14,7 @@ import { decided, guessPath, wasGuessed } from "../guess";
 import { navigate } from "../navigate";
 import {
   callersPath,
+  countPath,
   limitOf,
   MOST_REQUESTS,
   operationsPath,
@@ -21,7 +23,7 @@ import {
   tracesPath,
 } from "../resources";
 import { lengthOf, type Route, windowLabel, windowOf, withKey, withKeys, withWindow } from "../routes";
-import { byID, carried, labelOf, searchOf } from "../search";
+import { byID, labelOf, searchOf } from "../search";
 import { spanTags } from "../spantags";
 import { type Store, useData, useStore } from "../store";
 import { selectsUnknown } from "../terms";
@@ -108,7 +110,10 @@ function Requests({ store }: { store: Store }) {
   if (guessPath(route.query)) return <Guess store={store} query={route.query} />;
   const callers = callersPath(route);
   return callers ? (
-    <Callers store={store} path={callers} hrefOf={(caller) => withKeys(route.query, { ...caller, show: "" })} />
+    <>
+      <Counted store={store} path={callers} />
+      <Callers store={store} path={callers} hrefOf={(caller) => withKeys(route.query, { ...caller, show: "" })} />
+    </>
   ) : (
     <Listed store={store} />
   );
@@ -140,6 +145,7 @@ function Listed({ store }: { store: Store }) {
         <p class="note">No request failed with exactly this reason. These requests called the backend and failed.</p>
       )}
       <Found route={route} count={items.length} warnings={found.body?.warnings ?? []} />
+      {!id && <Counted store={store} path={countPath(route, data)} />}
       <RequestTable store={store} requests={items} empty={<Nothing query={route.query} />} />
     </Pending>
   );
@@ -162,7 +168,8 @@ function Traces({ store }: { store: Store }) {
       <Found route={route} count={traces.length} warnings={warnings} />
       <TraceTable store={store} traces={traces} empty={NOTHING} />
       <p class="aside">
-        One span must match all filters. The manager's own traces are listed if you choose its service.
+        One span must match all filters. The manager's own traces are listed if you choose its service. Gateways trace
+        only a part of their requests.
       </p>
     </Pending>
   );
@@ -227,8 +234,6 @@ function Found({ route, count, warnings }: { route: Route; count: number; warnin
             <a href={withKey(query, "limit", String(MOST_REQUESTS))}>Show {MOST_REQUESTS}</a>.{" "}
           </>
         )}
-        Gateways store failed, rejected and unusually slow requests up to a limit, and a sample of the others.{" "}
-        <a href={carried("/traffic", query)}>Traffic</a> counts them all.
       </p>
     </>
   );
