@@ -44,6 +44,8 @@ export interface Answer {
   incidents?: Incident[] | undefined;
   /** What its services and environments select, if it names any. */
   members?: ServiceMember[] | undefined;
+  /** The groups that have its traffic, if it names endpoints or backends. */
+  groups?: string[] | undefined;
   before?: Answer;
 }
 
@@ -94,6 +96,9 @@ export function questionOf(route: Route): Question {
 /** A question with its filters as the manager has read them. */
 export const asUnderstood = (q: Question, answer: Answer | undefined): Question => ({ ...q, filters: withGroups({ ...ALL_SERVICES, ...understood(q.filters, answer?.course.notices) }, answer?.members) });
 
+/** Selects the services whose deploys belong on the charts of an answer. */
+export const markedOf = (filters: Search, { groups }: Answer): Search => (groups?.length ? { ...filters, group: groups } : filters);
+
 /** An incident with more groups or nodes than this is not selected by their names. */
 const MOST_NAMED = 20;
 
@@ -132,7 +137,9 @@ async function readParts(get: Get, question: Question, w: Window, preview?: (par
     // If this call fails, the traffic is still shown, and incidents keep the counts of the event stream.
     const incidents = question.window.kind === "live" ? await get<IncidentList>(recount).then((list) => list.items ?? [], () => undefined) : undefined;
     const members = hasNames(question.filters) ? ((await get(membersPath(namesOf(question.filters)))).items ?? []) : undefined;
-    const part = { question, course, incidents, members, tables: [] };
+    const namesPart = question.filters.route || question.filters.backend;
+    const groups = namesPart ? (await read({ by: "group" })).rows?.map((row) => groupValue(row.group)) : undefined;
+    const part = { question, course, incidents, members, groups, tables: [] };
     if (!rank) preview?.(part);
     return part;
   };

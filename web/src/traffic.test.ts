@@ -1,10 +1,11 @@
 import { expect, test } from "vitest";
-import type { TrafficList } from "./api";
+import type { Event, TrafficList } from "./api";
 import { extent, logTicks, needsLog } from "./axis";
 import { csvField } from "./csv";
-import { iso, NOW, reason, traffic, trafficRow } from "./fixtures";
+import { marksScope } from "./deploys";
+import { iso, node, NOW, reason, traffic, trafficRow } from "./fixtures";
 import type { Get } from "./need";
-import { answerNeed, questionOf } from "./question";
+import { answerNeed, markedOf, questionOf } from "./question";
 import { parseRoute } from "./routes";
 import { restDwarfs, seriesOf } from "./series";
 import { countsOf, linesOf, stepFor, stepsOf } from "./traffic";
@@ -49,6 +50,24 @@ test("a field of an export stays one text", () => {
 test("an axis is logarithmic beyond a decade", () => {
   expect([[0, 0.01, null, 0.05], [0.01, 0.5], []].map((column) => needsLog(extent([column])))).toEqual([false, true, false]);
   expect([logTicks(0.01, 0.1), logTicks(0.001, 10)]).toEqual([[0.01, 0.02, 0.05, 0.1], [0.001, 0.01, 0.1, 1, 10]]);
+});
+
+test.each([
+  ["route=/parcels", [true, false, false]],
+  ["backend=ledger:8080", [false, true, false]],
+  ["route=/never", [true, true, true]],
+  ["", [true, true, true]],
+])("the chart of ?%s has the deploys of the services with that traffic", async (search, want) => {
+  const get = (async (path: string) => {
+    const q = parseRoute(path).query;
+    const rows = q.get("route") === "/parcels" ? [trafficRow({})] : q.has("backend") ? [trafficRow({ group: "ledger" })] : [];
+    return traffic(...(q.get("by") === "group" ? rows : []));
+  }) as Get;
+  const question = questionOf(parseRoute(`/traffic?${search}`));
+  const answer = await answerNeed(question).read?.(get, NOW / 1000, undefined);
+  const nodes = [node("parcels", { group: "" }), node("ledger", { group: "ledger" })];
+  const { isOwn, hasSeveral } = marksScope(nodes, markedOf(question.filters, answer!));
+  expect([isOwn({ groups: [""] } as Event), isOwn({ groups: ["ledger"] } as Event), hasSeveral]).toEqual(want);
 });
 
 test("a live view is read once a step, with its incidents at the same moment", async () => {

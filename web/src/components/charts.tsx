@@ -31,6 +31,8 @@ export interface FrameProps extends Pick<PlotProps, "periods" | "selected" | "on
   store: Store;
   /** The filters of its traffic, with groups in place of services. */
   filters: Scope;
+  /** Selects the services whose events are marked, if those are fewer than its filters allow. */
+  marked?: Search;
   title: ComponentChildren;
   noun: string;
   choice?: ComponentChildren;
@@ -63,7 +65,7 @@ export function ChartsHeader({ title, choice, steps, step }: Pick<ChartsProps, "
   );
 }
 
-export function Charts({ store, filters, title, noun, choice, steps, total, before, exemplars, ...selection }: ChartsProps) {
+export function Charts({ store, filters, marked = filters, title, noun, choice, steps, total, before, exemplars, ...selection }: ChartsProps) {
   const [hover, setHover] = useState<number>();
   const axis = axisOf(steps);
   const columns = useMemo(() => {
@@ -80,7 +82,7 @@ export function Charts({ store, filters, title, noun, choice, steps, total, befo
     };
   }, [steps, before]);
   const dots = useMemo(() => (exemplars ?? []).map((e) => dotOf(e, filters)), [exemplars]);
-  const marks = useMarks(store, axis, filters);
+  const marks = useMarks(store, axis, marked);
   const scale = useMedia(WALL) ? 1.75 : 1;
   const step = steps[hover ?? -1];
   const [at, earlier] = step ? [step, columns.earlier[hover ?? -1]] : [total, before?.total];

@@ -6,7 +6,7 @@ import { exemplarsNeed } from "../exemplars";
 import { between, plural, when } from "../format";
 import { concerns, periodOf } from "../health";
 import { navigate } from "../navigate";
-import { type Answer, answerNeed, asUnderstood, countsCalls, type Question, questionOf } from "../question";
+import { type Answer, answerNeed, asUnderstood, countsCalls, markedOf, type Question, questionOf } from "../question";
 import { remoteNotice } from "../remote";
 import type { Loaded } from "../resources";
 import { selectionOf, withKey, withoutZoom } from "../routes";
@@ -69,7 +69,7 @@ function Drawn({ store, answer, lastMinute }: { store: Store; answer: Answer; la
   const stopped = calls ? (course.total?.reasons ?? []).filter((r) => NO_CALLS.includes(r.reason)) : [];
   const then = answer.before && rangeOf(answer.before.course);
   const frame = {
-    store, filters: meant.filters, periods, selected, title: calls ? "Calls to backends" : "Requests over time", noun: calls ? "Calls" : "Requests",
+    store, filters: meant.filters, marked: markedOf(meant.filters, answer), periods, selected, title: calls ? "Calls to backends" : "Requests over time", noun: calls ? "Calls" : "Requests",
     choice: store.state.route.page === "traffic" && <ChartChoice store={store} hasRest={Boolean(answer.ranked?.rest_keys)} />,
     onSelect: (from: number, to: number) => navigate(store, withKey(query, "select", `${from}-${to}`), selected !== undefined),
     onReset: () => navigate(store, withoutZoom(query), true),

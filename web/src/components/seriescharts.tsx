@@ -37,7 +37,7 @@ const FAILED = { label: "Failed", of: (c: Counts) => c.failed };
 /** The rank by failures counts these. */
 const UNSERVED = { label: "Not served", of: (c: Counts) => c.requests - c.served };
 
-export function SeriesCharts({ store, filters, title, noun, choice, answer, ranked, ...selection }: FrameProps & { answer: Answer; ranked: TrafficList }) {
+export function SeriesCharts({ store, filters, marked = filters, title, noun, choice, answer, ranked, ...selection }: FrameProps & { answer: Answer; ranked: TrafficList }) {
   const [hover, setHover] = useState<number>();
   const naming = useNaming(store);
   const { question } = answer;
@@ -48,7 +48,7 @@ export function SeriesCharts({ store, filters, title, noun, choice, answer, rank
     return { steps: stepsOf(ranked, []), all: series, beside: series.slice(0, together), apart: series.slice(together) };
   }, [answer, naming]);
   const axis = axisOf(steps);
-  const marks = useMarks(store, axis, filters);
+  const marks = useMarks(store, axis, marked);
   const scale = useMedia(WALL) ? 1.75 : 1;
   const failures = question.rank === "failures" ? UNSERVED : FAILED;
   const shared = { ...axis, ...selection, marks, onHover: setHover, atLeast: 4, format: countTick };
