@@ -56,6 +56,9 @@ type manager struct {
 	feature.Feature
 	follows, isCutOff, isAlerting atomic.Bool
 	storeFails, storeHangs        atomic.Bool
+	// stored takes the place of the flag, if it is set before the start.
+	stored atomic.Pointer[Stored]
+	heart  *Heart
 }
 
 const testRules = `groups:
@@ -111,10 +114,16 @@ func (m *manager) start(t *testing.T, net network, webhooks ...string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m.Feature = New(Options{
+	o := Options{
 		Settings: Settings{URL: "http://watchdog/s3cret"}, Rules: rules.Groups, Receivers: notifier.Receivers, Calls: notifier.Calls(),
 		Leads: leads, CutOffSince: m.cutOffSince, Transport: net, Log: log, Metrics: set,
-	}).Feature()
+	}
+	if m.stored.Load() != nil {
+		o.Settings = Settings{}
+		o.Stored = func() Stored { return *m.stored.Load() }
+	}
+	m.heart = New(o)
+	m.Feature = m.heart.Feature()
 	var wg sync.WaitGroup
 	for _, run := range []func(context.Context) error{notifier.Run, rules.Run, m.Run} {
 		wg.Go(func() { _ = run(t.Context()) })
@@ -216,5 +225,20 @@ func TestFailingWatchdogIsAWarning(t *testing.T) {
 		watchdog.isDown.Store(false)
 		watchdog.wantCalls(t, retryAfter, 1)
 		m.wantLine(t, "", "")
+	})
+}
+
+func TestANewWatchdogHasAcceptedNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var m manager
+		m.stored.Store(&Stored{URL: "https://watchdog/first"})
+		m.start(t, network{"watchdog": new(service)})
+		if got := m.heart.Last(); got.Accepted.IsZero() {
+			t.Fatalf("got %+v; want an accepted heartbeat", got)
+		}
+		m.stored.Store(&Stored{URL: "https://watchdog/second"})
+		if got := m.heart.Last(); !got.Accepted.IsZero() {
+			t.Errorf("before its first call: got %+v; want nothing", got)
+		}
 	})
 }
