@@ -49,10 +49,20 @@ func clickActions(p *tab, c *cluster, b *backends, ids map[string]string) {
 	p.act("undrain")
 	p.confirm("becomes ready")
 	p.wait("it serves again", `document.querySelector('[data-testid="drain"]') !== null`)
+	p.wait("the node has confirmed that", shows("node-actions", "takes traffic again"))
 	p.act("restart")
 	p.confirm("takes over the sockets")
 	p.wait("the restart is reported", shows("node-actions", "finished restarting"))
 	p.calm("actions of a node")
+
+	// A revocation is confirmed with its length, and the audit log tells of the drain in words.
+	p.open(c.base + "/config/default/credentials")
+	p.typeInto("revoke-values", "stolen")
+	p.click("revoke-jwts")
+	p.confirm("For 1\u00a0d,")
+	p.open(c.base + "/audit?q=undrained")
+	p.wait("the record is found", `document.querySelectorAll('[data-testid^="audit-row-"]').length === 1 && document.body.textContent.includes('undrained node gw-1')`)
+	p.calm("the audit log")
 
 	uploadAndRollOut(p, c, b)
 	tokensAndLicense(p, c)
@@ -146,6 +156,8 @@ func uploadAndRollOut(p *tab, c *cluster, b *backends) {
 	p.click("abort")
 	p.confirm("back to")
 	state(api.RolloutAborted)
+	p.wait("its step has ended too", shows("path", "aborted")+" || "+shows("path", "skipped"))
+	p.wait("no step bakes", "!("+shows("path", "baking")+")")
 	p.calm("steering a rollout")
 
 	// To all at once, then back.

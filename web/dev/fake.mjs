@@ -99,6 +99,8 @@ function makeNodes(sceneName, scene, now, started) {
       state: down ? "down" : "alive",
       state_since: new Date(started - (down ? 900_000 : 7200_000)).toISOString(),
       state_cause: down ? "no poll and no gossip for 5 min" : "",
+      phase: down ? "down" : "alive",
+      runs: "revision",
       conditions: sceneName === "many" && i % 333 === 20 ? [{ kind: "draining", cause: "ordered by admin", since: new Date(started).toISOString() }] : [],
       enrolled: new Date(started - 86400_000 * 3).toISOString(),
       last_poll: new Date(now - 12_000).toISOString(),

@@ -1,7 +1,7 @@
 // What a visitor may set going: calls that change something, and how they go.
 // Components describe an Action and read its Doing from the store.
 
-import type { NewAPIKey, NewRevocations, NewRollout, ObjectiveSetting, Rollout, SilenceRequest } from "./api";
+import type { Deploy, NewAPIKey, NewRevocations, NewRollout, ObjectiveSetting, Rollout, SilenceRequest } from "./api";
 import { groupValue, UNNAMED_GROUP } from "./members";
 import type { Role } from "./access";
 import { type Call, CallError } from "./client";
@@ -70,6 +70,7 @@ export const declareGateway = (service: string, position: string): Action => ({ 
 export const undeclareGateway = (service: string): Action => ({ ...post("declare", `/v1/senders/declarations/${esc(service)}`), method: "DELETE" });
 export const sendTestAlert: Action = { ...post("test-alert", "/v1/alerts/test"), role: "admin" };
 export const dismissSetupStep = (id: string): Action => ({ ...change(WHOLE_CLUSTER, `setup/${id}`, `/v1/setup/${esc(id)}/dismissal`), method: "PUT" });
+export const dismissDeploy = (d: Deploy): Action => change(d.group || WHOLE_CLUSTER, `deploy/${d.id}`, `/v1/deploys/${d.id}/dismiss`);
 export const createToken = (body: Record<string, unknown>): Action => ({ ...post("token", "/v1/tokens", body), role: "admin" });
 /** The page has asked before: the manager need not. */
 export const revokeToken = (id: string): Action => ({ key: `token/${id}`, role: "admin", method: "DELETE", path: `/v1/tokens/${esc(id)}?confirm=true` });

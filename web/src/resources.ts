@@ -57,7 +57,7 @@ export const alertsPath: Path<Alerts> = "/v1/alerts";
 export const receiversPath: Path<ReceiverList> = "/v1/receivers";
 export const alertSettingsPath: Path<AlertSettings> = "/v1/alert-settings";
 export const setupPath: Path<SetupStepList> = "/v1/setup";
-export const auditPath: Path<AuditList> = "/v1/audit?limit=1000";
+export const auditPath = (filter: string): Path<AuditList> => withParams("/v1/audit", { filter, limit: "1000" });
 export const auditVerdictPath: Path<AuditVerdict> = "/v1/audit/verify";
 export const sessionsPath: Path<SessionList> = "/v1/sessions";
 export const groupPath = (group: string): string => `/v1/groups/${esc(group)}`;
@@ -109,7 +109,7 @@ export const incidentRolloutPath = (i: Incident | undefined, me: Me | undefined)
 /** A list with only what belongs to some services. */
 export const scoped = <T>(path: Path<T>, scope: Search): Path<T> => withParams(path, scope);
 export const silencesPath: Path<SilenceList> = "/v1/silences";
-export const eventsPath = (w: Window, scope: Search = {}): Path<EventList> => during("/v1/events", w, { ...scope, limit: "1000" });
+export const eventsPath = (w: Window, scope: Search & { filter?: string } = {}): Path<EventList> => during("/v1/events", w, { ...scope, limit: "1000" });
 export const nodeLogsPath = (id: string, w: Window): Path<NodeLogs> => during(`/v1/nodes/${esc(id)}/logs`, w);
 export const clientsPath = (node: string, scope: Search): Path<Clients> => withParams("/v1/clients", { ...scope, node });
 
@@ -326,7 +326,7 @@ export function needs(s: NeedsOf): Need[] {
     case "deploy": {
       const d = loaded(data, deployPath(id)).body;
       const every = d?.result ? 0 : 5000;
-      return [each(deployPath(id), every), ...(d && mayReadRequests(me) ? [each(examplesPath(d), every)] : [])];
+      return [each(deployPath(id), d?.aftermath?.state === "bad" ? 5000 : every), ...(d && mayReadRequests(me) ? [each(examplesPath(d), every)] : [])];
     }
     case "traffic": {
       const [f, quotas, configured] = [singles(meant.filters), query.get("quotas"), configuredNeed(meant, me)];
@@ -364,7 +364,7 @@ export function needs(s: NeedsOf): Need[] {
       return [...course, ...trends, each(nodeEventsPath(id), 60_000), ...(n.managed && may(me, "operator", "", n.group) ? [each(nodeLogsPath(id, w))] : [])];
     }
     case "events":
-      return [once(eventsPath(w, scope)), ...picker];
+      return [once(eventsPath(w, { ...scope, filter: query.get("q") ?? "" })), ...picker];
     case "config":
       return [each(groupsPath, 5000), each(rolloutsPath, 5000), costly(lastMinutePath(), SLOW)];
     case "group":
@@ -401,7 +401,7 @@ export function needs(s: NeedsOf): Need[] {
     case "license":
       return [each(licensePath)];
     case "audit":
-      return [each(auditPath), once(auditVerdictPath)];
+      return [costly(auditPath(query.get("q") ?? ""), SLOW), once(auditVerdictPath)];
     case "tokens":
       return [each(tokensPath), each(sessionsPath), ...(me ? [once(groupsPath)] : [])];
     default:

@@ -52,8 +52,9 @@ test("comparisons", () => {
 });
 
 test("which revision how many gateways run", () => {
-  const on = (id: string, number: number) => node(id, { ledger: { desired: null, attempted: null, applied: { number, sha256: "x", time: iso(NOW) }, last_good: null } });
-  expect(spread([on("a", 1), on("b", 2), on("c", 2), node("d", { group: "eu" }), node("e", { ledger: null })], "default").map((s) => [s.revision, s.nodes.length])).toEqual([[2, 2], [1, 1], [0, 1]]);
+  const on = (id: string, number: number) => node(id, { runs: "revision", ledger: { desired: null, attempted: null, applied: { number, sha256: "x", time: iso(NOW) }, last_good: null } });
+  const nodes = [on("a", 1), on("b", 2), on("c", 2), node("d", { group: "eu" }), node("e", { runs: "nothing" }), node("f", { runs: "own_file" })];
+  expect(spread(nodes, "default").map((s) => s.text)).toEqual(["2 gateways on revision 2", "1 gateway on revision 1", "1 gateway on own file", "1 gateway unavailable"]);
 });
 
 test("a way back whose diff is shown needs no preview", () => {

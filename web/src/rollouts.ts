@@ -1,7 +1,7 @@
 // What a rollout's numbers say: the path of its steps, what comes next and when,
 // and what each button would do. Pure functions.
 
-import type { Comparison, Diff, NewStep, Node, Rollout, RolloutState, RolloutStep, VerdictResult } from "./api";
+import type { Comparison, Diff, NewStep, Node, NodeRuns, Rollout, RolloutState, RolloutStep, StepPhase, VerdictResult } from "./api";
 import { exact, parseTime, plural, ratio, seconds, sig3, span } from "./format";
 
 /** Whether a rollout is under way. */
@@ -38,10 +38,13 @@ export function stepSize(s: NewStep): string {
   return p >= 100 ? "all gateways" : `${p}\u00a0%`;
 }
 
+export const phaseOfStep = (s: RolloutStep): StepPhase => s.phase ?? s.state;
+
 /** What a step is at, in words with its times. */
 export function stepWords(s: RolloutStep, now: number): string {
   const baked = parseTime(s.bake_started);
-  switch (s.state) {
+  const phase = phaseOfStep(s);
+  switch (phase) {
     case "waiting":
       return s.bake > 0 ? `then bakes for ${span(s.bake * 1000)}` : "no gate";
     case "rolling":
@@ -54,8 +57,8 @@ export function stepWords(s: RolloutStep, now: number): string {
       return "on hold: not enough data";
     case "passed":
       return s.promoted_by ? `promoted by ${s.promoted_by}` : s.bake > 0 ? "passed its gate" : "confirmed";
-    case "failed":
-      return "failed";
+    default:
+      return phase;
   }
 }
 
@@ -177,19 +180,16 @@ export function reaching(steps: readonly NewStep[], size: number): NewStep[] {
   });
 }
 
-/** How many nodes of a group run each revision, by what they confirmed. */
-export function spread(nodes: readonly Node[], group: string): { revision: number; nodes: Node[] }[] {
-  const by = new Map<number, Node[]>();
-  for (const n of nodes) {
-    if (!n.managed || n.group !== group || n.state === "left") continue;
-    const r = n.ledger?.applied?.number ?? 0;
-    by.set(r, [...(by.get(r) ?? []), n]);
-  }
-  return [...by].map(([revision, list]) => ({ revision, nodes: list })).sort((a, b) => b.revision - a.revision);
-}
+const RUNS_WORDS: Record<NodeRuns, string> = { revision: "on revision", own_file: "on own file", nothing: "unavailable", unknown: "on an unknown revision" };
 
-/** Whether its gate has stopped a rollout, and all nodes that had its revision have left it. */
-export function isAverted({ state, reason, confirmed, returned = [] }: Rollout): boolean {
-  const isStopped = state === "failed" && Boolean(reason?.startsWith("the gate failed: "));
-  return isStopped && returned.length > 0 && (confirmed ?? []).every((id) => returned.includes(id));
+/** Says how many nodes of a group run what, such as "2 gateways on revision 7". revision is 0 for their own files. */
+export function spread(nodes: readonly Node[], group: string): { revision: number | undefined; count: number; text: string }[] {
+  const by = new Map<string, { revision: number | undefined; count: number }>();
+  for (const { managed, group: own, state, runs = "unknown", ledger } of nodes) {
+    if (!managed || own !== group || state === "left") continue;
+    const revision = runs === "revision" ? ledger?.applied?.number : runs === "own_file" ? 0 : undefined;
+    const what = revision ? `${RUNS_WORDS[runs]} ${revision}` : RUNS_WORDS[runs];
+    by.set(what, { revision, count: (by.get(what)?.count ?? 0) + 1 });
+  }
+  return [...by].map(([what, { revision, count }]) => ({ revision, count, text: `${plural(count, "gateway")} ${what}` })).sort((a, b) => (b.revision ?? -1) - (a.revision ?? -1));
 }

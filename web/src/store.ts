@@ -219,7 +219,7 @@ export function useNaming(store: Store): Naming {
 export const useNodeNames = (store: Store): Naming["node"] => useNaming(store).node;
 
 /** The events of a range in Unix seconds, or else of the window, newest first. */
-export function useEvents(store: Store, range?: { from: number; to: number }, scope?: Search): readonly Event[] {
+export function useEvents(store: Store, range?: { from: number; to: number }, scope?: Search & { filter?: string }): readonly Event[] {
   const w = useWindow(store);
   const live = useStore(store, (s) => s.events);
   const past = useData(store, eventsPath(w, scope)).body?.items;

@@ -1,7 +1,7 @@
 // The table of nodes, and the card of one.
 
 import { useMemo } from "preact/hooks";
-import type { Incident, Node, NodeState, TrafficList } from "../api";
+import type { Incident, Node, NodePhase, TrafficList } from "../api";
 import { buildOf, NONE, parseTime, when } from "../format";
 import { byTone, concerns, toneOf } from "../health";
 import { SAME_TIME, trafficHref } from "../links";
@@ -15,7 +15,7 @@ import { Expiry } from "./certificates";
 import { useChoices } from "./choices";
 import type { Column } from "./column";
 import { useIncidents } from "./incidents";
-import { Mark, StateMark } from "./marks";
+import { conditionsOf, Mark, phaseOf, StateMark } from "./marks";
 import { useChosenGroups } from "./names";
 import { latencyTrend, requestsTrend, useTrends } from "./sparkline";
 import { FEW, Table } from "./table";
@@ -30,13 +30,14 @@ export function ManagedBadge({ node }: { node: Node }) {
   return node.managed ? <span class="tag" title="has joined the cluster, and gets its configuration from the manager">managed</span> : null;
 }
 
-const BADNESS: Record<NodeState, number> = { down: 0, unreachable: 1, suspect: 2, alive: 3, left: 4 };
+const WORST_FIRST: readonly NodePhase[] = ["down", "unreachable", "unavailable", "not_ready", "suspect", "unknown", "drain_pending", "draining", "resuming", "alive", "left"];
+const badness = (n: Node): number => WORST_FIRST.indexOf(phaseOf(n));
 
 /** What a node runs: its confirmed revision, and the one it should run where that differs. */
 export function revisionOf(n: Node): { text: string; off: boolean } {
   const { applied, desired } = n.ledger ?? { applied: null, desired: null };
   if (!n.managed) return { text: NONE, off: false };
-  const has = applied && applied.number > 0 ? String(applied.number) : "own file";
+  const has = n.runs === "revision" ? String(applied?.number) : (n.runs ?? "unknown").replace("_", " ");
   return desired && desired.sha256 !== "" && desired.sha256 !== applied?.sha256 ? { text: `${has} → ${desired.number}`, off: true } : { text: has, off: false };
 }
 
@@ -49,16 +50,16 @@ function nodeColumns(now: number, incidents: readonly Incident[], traffic: Colum
   return [
     { key: "name", label: "Gateway", sort: (n) => n.name || n.id, raw: (n) => n.name || n.id, cell: (n) => <span title={n.id}><Mark tone={toneOfNode(incidents, n)} />{n.name || n.id}<ManagedBadge node={n} /></span> },
     {
-      key: "state", label: "State", sort: (n) => BADNESS[n.state], raw: (n) => [n.state, ...(n.managed ? [] : ["unmanaged"]), ...(n.conditions ?? []).map((c) => c.kind.replaceAll("_", " "))].join(" "),
+      key: "state", label: "State", sort: (n) => badness(n), raw: (n) => [phaseOf(n), ...(n.managed ? [] : ["unmanaged"]), ...conditionsOf(n).map((c) => c.kind)].join(" ").replaceAll("_", " "),
       cell: (n) => (
         <>
-          <StateMark state={n.state} title={[n.state_cause, parseTime(n.state_since) === undefined ? "" : `since ${when(parseTime(n.state_since) ?? 0, now)}`].filter(Boolean).join(", ") || undefined} />
-          {(n.conditions ?? []).map((c) => <span key={c.kind} class="tag" title={c.cause}>{c.kind.replaceAll("_", " ")}</span>)}
+          <StateMark node={n} title={[n.phase_cause, n.phase_since && `since ${when(Date.parse(n.phase_since), now)}`].filter(Boolean).join(", ") || undefined} />
+          {conditionsOf(n).map((c) => <span key={c.kind} class="tag" title={c.cause}>{c.kind.replaceAll("_", " ")}</span>)}
         </>
       ),
     },
     { key: "group", label: "Service", sort: (n) => n.service || n.group, cell: (n) => <span class="name short">{n.service || n.group || NONE}</span> },
-    { key: "revision", label: "Revision", sort: (n) => n.ledger?.applied?.number, raw: (n) => String(n.ledger?.applied?.number ?? ""), cell: (n) => <span class={revisionOf(n).off ? "tone-warn" : undefined}>{revisionOf(n).text}</span> },
+    { key: "revision", label: "Revision", sort: (n) => n.ledger?.applied?.number, raw: (n) => (n.runs === "nothing" || n.runs === "unknown" ? "" : String(n.ledger?.applied?.number ?? "")), cell: (n) => <span class={revisionOf(n).off ? "tone-warn" : undefined}>{revisionOf(n).text}</span> },
     { key: "address", label: "Address", minor: true, least: true, sort: (n) => n.address, cell: (n) => n.address || NONE },
     ...traffic,
     {
@@ -98,7 +99,7 @@ export function NodesTable({ store, whole, traffic, steps }: { store: Store; who
   const known = new Set(live?.map((n) => n.id));
   // Beside the tiles, the table also needs the nodes that have served and are gone.
   const removed = (traffic?.rows ?? []).filter((r) => !whole && !known.has(r.node ?? "")).map((r): Node => ({
-    id: r.node ?? "", name: "", group: "", address: "", version: "", managed: false, state: "left", state_cause: "removed from the cluster", conditions: null, lease: null, ledger: null, activity: null,
+    id: r.node ?? "", name: "", group: "", address: "", version: "", managed: false, state: "left", phase_cause: "removed from the cluster", conditions: null, lease: null, ledger: null, activity: null,
   }));
   const nodes = [...(live ?? []), ...removed].filter((n) => !whole || isChosen([n.group]));
   const tone = (n: Node) => toneOfNode(incidents, n);
@@ -109,7 +110,7 @@ export function NodesTable({ store, whole, traffic, steps }: { store: Store; who
     <Table
       caption="Gateways" columns={columns} rows={nodes} brief={!whole} {...choices} onView={(drawn) => inView.onView(drawn.map((n) => ({ node: n.id })))}
       id={(n) => n.id} testid={(n) => `node-row-${n.id}`} href={(n) => (known.has(n.id) ? nodeHref(n.id) : trafficHref({ ...ALL_SERVICES, node: n.id }, SAME_TIME))}
-      order={(a, b) => BADNESS[a.state] - BADNESS[b.state] || byTone(tone(a), tone(b)) || (a.name || a.id).localeCompare(b.name || b.id, "en", { numeric: true })}
+      order={(a, b) => badness(a) - badness(b) || byTone(tone(a), tone(b)) || (a.name || a.id).localeCompare(b.name || b.id, "en", { numeric: true })}
       {...(whole || nodes.length > FEW ? { fields: nodeFields, fieldNames: NODE_FIELDS, hint: "state:down group:eu" } : {})}
       empty={live ? <>No gateway has sent telemetry yet. <a href="/senders">Add one</a></> : "Loading…"}
     />
@@ -120,14 +121,14 @@ const NODE_FIELDS = ["state", "group", "name", "id", "address", "version", "revi
 
 function nodeFields(n: Node) {
   return {
-    state: n.state,
+    state: phaseOf(n),
     group: n.group,
     name: n.name,
     id: n.id,
     address: n.address,
     version: n.version,
     revision: revisionOf(n).text,
-    is: [n.managed ? "managed" : "unmanaged", ...(n.conditions ?? []).map((c) => c.kind)],
+    is: [n.managed ? "managed" : "unmanaged", ...conditionsOf(n).map((c) => c.kind), phaseOf(n)],
     label: Object.entries(n.labels ?? {}).map(([k, v]) => `${k}=${v}`),
   };
 }
@@ -138,7 +139,7 @@ export function NodeCard({ store, id }: { store: Store; id: string }) {
   return (
     <div class="panel card">
       <strong>{n.name || n.id}<ManagedBadge node={n} /></strong>
-      <StateMark state={n.state} />
+      <StateMark node={n} />
       <span class="aside">{[n.managed ? `group ${n.group}` : n.service, n.managed && `revision: ${revisionOf(n).text}`, n.address].filter(Boolean).join(" · ")}</span>
       <span class="apart"><a class="button" href={nodeHref(id)}>Log, history and actions</a></span>
     </div>

@@ -1,19 +1,24 @@
 // Small marks that say how something is: always a shape and a word, never a
 // color alone.
 
-import type { NodeState } from "../api";
+import type { Condition, Node, NodePhase } from "../api";
 import { hoverTime, NONE, when } from "../format";
 import type { Tone } from "../health";
 
-const NODE_TONES: Record<NodeState, Tone | "good" | "gone"> = { alive: "good", suspect: "warn", unreachable: "bad", down: "bad", left: "gone" };
+const NODE_TONES: Partial<Record<NodePhase, Tone | "good">> = { alive: "good", suspect: "warn", unreachable: "bad", down: "bad", unavailable: "bad", not_ready: "warn", drain_pending: "info", draining: "info", resuming: "info" };
 
-/** A node's state: a dot for alive, a ring for left, a triangle or square for trouble, and the word. */
-export function StateMark({ state, why, title }: { state: NodeState; why?: string | undefined; title?: string | undefined }) {
-  const tone = NODE_TONES[state] ?? "gone";
+export const phaseOf = (n: Node): NodePhase => n.phase ?? n.state;
+
+/** The conditions of a node that its phase does not imply. */
+export const conditionsOf = (n: Node): Condition[] => (n.conditions ?? []).filter((c) => !c.implied);
+
+/** A node's phase: a dot for alive, a ring for left, a triangle or square for trouble, and the word. */
+export function StateMark({ node, why, title }: { node: Node; why?: string | undefined; title?: string | undefined }) {
+  const tone = NODE_TONES[phaseOf(node)] ?? "gone";
   return (
     <span class={`state state-${tone}`} title={title}>
       <Shape tone={tone} />
-      {state}{why && ` (${why})`}
+      {phaseOf(node).replaceAll("_", " ")}{why && ` (${why})`}
     </span>
   );
 }

@@ -13,7 +13,7 @@ export function Ribbon({ list, now }: { list: readonly Stretch[]; now: number })
   const all = Math.max(1, now - first.from);
   const share = aliveShare(list);
   const away = list.filter((s) => s.state !== "alive" && s.state !== "suspect");
-  const words = `${share === undefined ? "" : `Alive ${share === 1 ? "all of" : `${ratio(share)} of`} the ${now - first.from >= LOOK_MS - 60_000 ? "last 24 h" : `${span(now - first.from)} on record`}`}${away.length > 0 ? `; unavailable ${away.length === 1 ? "once" : `${away.length} times`}, ${span(away.reduce((n, s) => n + s.to - s.from, 0))} in total` : ""}.`;
+  const words = `${share === undefined ? "" : `Alive ${share === 1 ? "all of" : `${ratio(share)} of`} the ${now - first.from >= LOOK_MS - 60_000 ? "last 24 h" : `${span(now - first.from)} on record`}`}${away.length > 0 ? `; away ${away.length === 1 ? "once" : `${away.length} times`}, ${span(away.reduce((n, s) => n + s.to - s.from, 0))} in total` : ""}.`;
   return (
     <figure class="ribbonbox">
       <div class="ribbon" role="img" aria-label={words} data-testid="ribbon">

@@ -1,22 +1,23 @@
 // A rollout as a path of steps from left to right, each with its nodes as dots.
 
-import type { Rollout, RolloutState, RolloutStep, VerdictResult } from "../api";
+import type { Rollout, RolloutPhase, RolloutStep, StepPhase, VerdictResult } from "../api";
 import { exact, plural } from "../format";
 import type { Tone } from "../health";
-import { type Dot, dotsOf, type DotState, isAverted, stepSize, stepWords, underWay, VERDICT_WORDS } from "../rollouts";
+import { type Dot, dotsOf, type DotState, phaseOfStep, stepSize, stepWords, underWay, VERDICT_WORDS } from "../rollouts";
 import { nodeHref } from "../routes";
 import { Shape } from "./marks";
 
-const TONES: Record<RolloutState, Tone | "good" | "gone"> = { queued: "gone", running: "info", paused: "warn", rolling_back: "bad", completed: "good", failed: "bad", aborted: "gone", superseded: "gone" };
+const TONES: Partial<Record<RolloutPhase, Tone | "good">> = { running: "info", asking: "warn", paused: "warn", rolling_back: "bad", completed: "good", failed: "bad" };
+const PHASE_WORDS: Partial<Record<RolloutPhase, string>> = { asking: "needs a decision", averted: "failed, rolled back", rolling_back: "rolling back" };
 
-/** A rollout's state: a shape and the word. */
+/** A rollout's phase: a shape and the word. */
 export function RolloutMark({ r }: { r: Rollout }) {
-  const asks = r.state === "running" && r.steps?.[r.step ?? 0]?.state === "asking";
-  const tone = asks ? "warn" : isAverted(r) ? "gone" : (TONES[r.state] ?? "gone");
+  const phase = r.phase ?? r.state;
+  const tone = TONES[phase] ?? "gone";
   return (
     <span class={`state state-${tone}`} title={r.reason}>
       <Shape tone={tone} />
-      {asks ? "needs a decision" : isAverted(r) ? "failed, rolled back" : r.state.replaceAll("_", " ")}
+      {PHASE_WORDS[phase] ?? phase}
     </span>
   );
 }
@@ -88,9 +89,9 @@ export function StepPath({ r, now, nameOf, shown, hrefOf }: { r: Rollout; now: n
   return (
     <ol class="path" data-testid="path">
       {steps.map((s, i) => (
-        <li key={i} class={`step step-${s.state}${i === shown ? " step-shown" : ""}`} aria-current={underWay(r.state) && i === (r.step ?? 0) ? "step" : undefined} data-testid={`step-${i}`}>
+        <li key={i} class={`step step-${phaseOfStep(s)}${i === shown ? " step-shown" : ""}`} aria-current={underWay(r.state) && i === (r.step ?? 0) ? "step" : undefined} data-testid={`step-${i}`}>
           <p class="stepname">
-            <StepShape s={s} />
+            <Shape tone={STEP_TONES[phaseOfStep(s)] ?? "gone"} />
             {i === steps.length - 1 ? "all gateways" : stepSize(s)}
           </p>
           <p class="stepwords">{stepWords(s, now)}</p>
@@ -108,9 +109,6 @@ export function StepPath({ r, now, nameOf, shown, hrefOf }: { r: Rollout; now: n
 }
 
 /** The step is still watched: its verdict may change. */
-export const isOpen = (s: RolloutStep): boolean => s.state === "baking" || s.state === "rolling";
+export const isOpen = (s: RolloutStep): boolean => ["baking", "rolling"].includes(phaseOfStep(s));
 
-function StepShape({ s }: { s: RolloutStep }) {
-  const tone = ({ waiting: "gone", rolling: "info", baking: "info", asking: "warn", passed: "good", failed: "bad" } as const)[s.state] ?? "gone";
-  return <Shape tone={tone} />;
-}
+const STEP_TONES: Partial<Record<StepPhase, Tone | "good">> = { rolling: "info", baking: "info", asking: "warn", passed: "good", failed: "bad" };

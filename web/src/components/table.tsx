@@ -35,6 +35,8 @@ export interface TableProps<T> {
   detail?: (row: T) => ComponentChildren;
   /** The table stands among other things on its page. */
   brief?: boolean;
+  /** Set if the rows are only a part of a list. The manager exports all of it there. */
+  exportHref?: string | undefined;
   /** Draws all rows, however many, as a print needs. */
   whole?: boolean;
   /** Gets the rows that are drawn, once scrolling and typing have paused. */
@@ -146,7 +148,8 @@ export function Table<T>(p: TableProps<T>) {
         </table>
       </div>
       {rows.length === 0 && <p class="none">{p.rows.length === 0 ? p.empty : "No row matches the filter."}</p>}
-      {rows.length > 0 && <button type="button" class="export" onClick={save} data-testid="export">Export CSV<span class="sr"> of {p.caption}</span></button>}
+      {p.exportHref && <a class="export" href={p.exportHref} download data-testid="export">Export all as CSV<span class="sr"> of {p.caption}</span></a>}
+      {rows.length > 0 && !p.exportHref && <button type="button" class="export" onClick={save} data-testid="export">Export CSV<span class="sr"> of {p.caption}</span></button>}
     </div>
   );
 }
@@ -155,11 +158,11 @@ export function Table<T>(p: TableProps<T>) {
 export const FEW = 20;
 
 /** The box above a list. It says how many of all entries the filter has kept. */
-export function FilterBox(p: { what: string; hint: string | undefined; filter: string | undefined; onFilter: ((text: string) => void) | undefined; kept: number; all: number }) {
+export function FilterBox(p: { what: string; hint: string | undefined; filter: string | undefined; onFilter: ((text: string) => void) | undefined; kept?: number; all?: number }) {
   return (
     <div class="filter">
       <input type="search" aria-label={`Filter ${p.what}`} placeholder={p.hint ? `Filter, e.g. ${p.hint}` : "Search the table"} value={p.filter} onInput={(e) => p.onFilter?.(e.currentTarget.value)} />
-      <span class="count" role="status">{p.kept === p.all ? "" : `${exact(p.kept)} of ${exact(p.all)}`}</span>
+      <span class="count" role="status">{p.kept === p.all ? "" : `${exact(p.kept ?? 0)} of ${exact(p.all ?? 0)}`}</span>
     </div>
   );
 }

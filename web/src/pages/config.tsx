@@ -9,7 +9,7 @@ import { RolloutMark, RolloutProgress } from "../components/steps";
 import { Table } from "../components/table";
 import type { Group, Rollout } from "../api";
 import { COUNT, DURATION, figure, RATE, SHARE } from "../figure";
-import { NONE, parseTime, plural } from "../format";
+import { NONE, parseTime } from "../format";
 import { groupsPath, lastMinutePath, rolloutsPath } from "../resources";
 import { groupHref, rolloutHref, uploadHref } from "../routes";
 import { spread, underWay } from "../rollouts";
@@ -32,7 +32,7 @@ export function ConfigPage({ store }: { store: Store }) {
   const columns: Column<Group>[] = [
     { key: "name", label: "Group", sort: (g) => g.name, cell: (g) => g.name },
     { key: "desired", label: "Desired", sort: (g) => g.desired, raw: (g) => String(g.desired), cell: (g) => (g.desired === 0 ? "each gateway's own file" : `revision ${g.desired}`) },
-    { key: "runs", label: "Running", sort: (g) => spread(nodes, g.name).length, cell: (g) => runs(nodes, g.name) },
+    { key: "runs", label: "Running", sort: (g) => spread(nodes, g.name).length, cell: (g) => spread(nodes, g.name).map((x) => x.text).join(", ") || NONE },
     { key: "nodes", label: "Gateways", figure: (g) => figure(COUNT, g.nodes) },
     { key: "revisions", label: "Revisions", figure: (g) => figure(COUNT, g.revisions) },
     { key: "format", label: "Format", minor: true, sort: (g) => g.format, cell: (g) => g.format },
@@ -62,12 +62,6 @@ export function ConfigPage({ store }: { store: Store }) {
       </section>
     </>
   );
-}
-
-/** "12 nodes on 7, 1 node on 6". */
-function runs(nodes: readonly Node[], group: string): string {
-  const s = spread(nodes, group);
-  return s.length === 0 ? NONE : s.map((x) => `${plural(x.nodes.length, "gateway")} on ${x.revision === 0 ? (x.nodes.length === 1 ? "its own file" : "their own files") : `revision ${x.revision}`}`).join(", ");
 }
 
 /** Rollouts shown at once. */

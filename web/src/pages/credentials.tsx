@@ -36,7 +36,8 @@ const itemsOf = (text: string, separator: string): string[] => text.split(separa
 
 function expiry(time: string | undefined, now: number): string {
   const at = parseTime(time);
-  return at === undefined ? "never" : `in ${span(Math.max(0, at - now))}`;
+  if (at === undefined) return "never";
+  return at > now ? `in ${span(at - now)}` : `${span(now - at)} ago`;
 }
 
 export function CredentialsPage({ store, id }: { store: Store; id: string }) {
@@ -139,7 +140,7 @@ function NewRevocation({ store, group, nodes }: Props & { nodes: number }) {
 
 const KEY_FIELDS = ["name", "role", "source", "state"];
 const sourceOf = (k: APIKey): string => (k.issued ? "issued" : "file");
-const stateOf = (k: APIKey): string => (k.revoked ? "revoked" : "valid");
+const stateOf = (k: APIKey): string => k.state ?? "unknown";
 
 function APIKeys({ store, group }: Props) {
   const query = useStore(store, (s) => s.route.query);
@@ -155,7 +156,7 @@ function APIKeys({ store, group }: Props) {
     { key: "expires", label: "Expires", sort: (k) => parseTime(k.expires), raw: (k) => (k.revoked ? "" : k.expires), cell: (k) => (k.revoked ? NONE : expiry(k.expires, now)) },
     {
       key: "do", label: "", title: "Actions", sort: () => undefined,
-      cell: (k) => !k.revoked && (
+      cell: (k) => k.state === "valid" && (
         <More label="Actions" testid="actions">
           <Act store={store} action={revokeAPIKey(group, k.name)} label="Revoke" danger title={`Revoke ${k.name}?`} testid={`revoke-key-${k.name}`} effect={<p>{plural(got.body?.coverage.nodes ?? 0, "gateway")} will refuse this key. This cannot be undone.</p>} />
         </More>
@@ -188,7 +189,7 @@ function NewAPIKey({ store, group }: Props) {
   const form = useForm(store, "key", { values: { name: "", roles: "", life: "0s" } });
   const name = form.value.name.trim();
   const now = managerNow(store.state, Date.now());
-  const isNew = (k: APIKey): boolean => k.name === name && !k.revoked && isSince(k.changed, now);
+  const isNew = (k: APIKey): boolean => k.name === name && k.state === "valid" && isSince(k.changed, now);
   const saved = lookup(apiKeysPath(group), (list) => list.items?.some(isNew) && { name, coverage: list.coverage });
   const action = { ...createAPIKey(group, { name, roles: itemsOf(form.value.roles, ","), expires_in: secondsOf(form.value.life) }), lookup: saved };
   const doing = useStore(store, (s) => s.doing.get(action.key));

@@ -1,8 +1,9 @@
 // One deploy: its verdict, its endpoints before and after, and example requests.
 
 import { mayReadRequests } from "../access";
+import { dismissDeploy } from "../actions";
 import type { Deploy, DeployEndpoint, DeployFinding, DeploySeen, DeployTraffic } from "../api";
-import { Pending } from "../components/act";
+import { Act, Pending, Progress } from "../components/act";
 import { useChoices } from "../components/choices";
 import type { Column } from "../components/column";
 import { DeployVerdict } from "../components/deploys";
@@ -64,6 +65,7 @@ function Report({ store, d, now }: Props) {
             At the other endpoints{d.follow_up.result ? "" : ", so far"}: {d.follow_up.reason}
           </p>
         )}
+        <Aftermath store={store} d={d} now={now} />
         {d.seen && <p data-testid="seen">{d.seen.text}</p>}
         <Facts>
           <Fact name="Started">
@@ -97,6 +99,34 @@ function Report({ store, d, now }: Props) {
       )}
       <Examples store={store} d={d} now={now} />
     </>
+  );
+}
+
+/** What has become of a failed deploy. */
+function Aftermath({ store, d, now }: Props) {
+  if (!d.aftermath) return null;
+  const { state, text, since } = d.aftermath;
+  const dismiss = dismissDeploy(d);
+  if (state !== "bad") {
+    return (
+      <p data-testid="aftermath">
+        <Time at={parseTime(since)} now={now} />: {text}
+      </p>
+    );
+  }
+  return (
+    <div class="actions" data-testid="aftermath">
+      <span>{text}</span>
+      <Act
+        store={store}
+        action={dismiss}
+        label="Dismiss"
+        title="Dismiss the warning about this deploy?"
+        effect={<p>The overview no longer calls it a bad deploy. Its verdict stays, and so do its incidents.</p>}
+        testid="dismiss"
+      />
+      <Progress store={store} of={dismiss.key} done={() => ""} />
+    </div>
   );
 }
 

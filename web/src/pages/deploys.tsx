@@ -33,6 +33,7 @@ interface Row {
 function rowOfDeploy(d: Deploy): Row {
   const notices = d.notices ? `; the 401s and 403s of ${plural(d.notices.length, "endpoint")} have stopped` : "";
   const followUp = d.follow_up ? `; at the other endpoints: ${d.follow_up.reason}` : "";
+  const aftermath = d.aftermath ? `. ${d.aftermath.text}` : "";
   return {
     href: deployHref(d.id),
     testid: `deploy-row-${d.id}`,
@@ -41,7 +42,7 @@ function rowOfDeploy(d: Deploy): Row {
     change: changeOf(d),
     state: d.result ?? "pending",
     verdict: <DeployVerdict d={d} />,
-    reason: (d.reason ?? "") + followUp + notices,
+    reason: (d.reason ?? "") + followUp + notices + aftermath,
   };
 }
 

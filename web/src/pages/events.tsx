@@ -8,24 +8,27 @@ import { WindowPicker } from "../components/window";
 import { type Fields, matches, parseFilter } from "../filter";
 import { exact, parseTime } from "../format";
 import { navigate } from "../navigate";
+import { eventsPath } from "../resources";
 import { nodeHref, withKey } from "../routes";
-import { managerNow, type Store, useEvents, useStore } from "../store";
+import { managerNow, type Store, useData, useEvents, useStore, useWindow } from "../store";
 import { pieces } from "../words";
 
 const FIELDS = ["kind", "service", "group", "node", "actor"] as const;
 
+/** The manager searches its log by the same fields. These serve for the events that come later. */
 function fields(e: Event): Fields {
-  return { kind: e.kind, service: e.display_name ?? "", group: e.group ?? "", node: e.node ?? "", actor: e.actor, message: e.message };
+  return { kind: e.kind, service: e.display_name ?? "", group: e.group ?? "", node: [e.node ?? "", e.node_name ?? ""], actor: e.actor, message: e.message };
 }
 
 export function EventsPage({ store }: { store: Store }) {
   const query = useStore(store, (s) => s.route.query);
-  const problem = useStore(store, (s) => s.eventsProblem);
-  const read = useStore(store, (s) => s.eventsRead);
+  const lost = useStore(store, (s) => s.eventsProblem);
   const text = query.get("q") ?? "";
-  const scope = useScope(store);
+  const search = { ...useScope(store), filter: text };
+  const found = useData(store, eventsPath(useWindow(store), search));
   const isChosen = useChosenGroups(store);
-  const events = useEvents(store, undefined, scope);
+  const events = useEvents(store, undefined, search);
+  const problem = lost || found.problem;
   const terms = parseFilter(text, FIELDS);
   return (
     <section aria-labelledby="title">
@@ -35,7 +38,7 @@ export function EventsPage({ store }: { store: Store }) {
         <input type="search" aria-label="Filter events" placeholder="Filter, e.g. kind:deploy service:shop" value={text} onInput={(e) => navigate(store, withKey(query, "q", e.currentTarget.value), true)} />
       </div>
       {problem && <p class="problem" role="status">The event log cannot be read: {problem}.</p>}
-      <EventList store={store} list={read ? events : undefined} keep={(e) => isChosen(e.groups) && matches(terms, fields(e))} marked={Number(query.get("id"))} />
+      <EventList store={store} list={events} hasMore={found.body?.more} isPending={!found.body} keep={(e) => isChosen(e.groups) && matches(terms, fields(e))} marked={Number(query.get("id"))} />
     </section>
   );
 }
@@ -43,7 +46,20 @@ export function EventsPage({ store }: { store: Store }) {
 /** At most this many lines are drawn; a filter finds the others. */
 const MOST = 300;
 
-export function EventList({ store, keep, list, marked = 0, most = MOST }: { store: Store; keep: (e: Event) => boolean; list?: readonly Event[] | undefined; marked?: number; most?: number }) {
+interface ListProps {
+  store: Store;
+  keep: (e: Event) => boolean;
+  /** The default is the events of the window. */
+  list?: readonly Event[];
+  /** The log has older events than the list. */
+  hasMore?: boolean | undefined;
+  /** The list has only the newest events so far. */
+  isPending?: boolean;
+  marked?: number;
+  most?: number;
+}
+
+export function EventList({ store, keep, list, hasMore, isPending, marked = 0, most = MOST }: ListProps) {
   const inWindow = useEvents(store);
   const read = useStore(store, (s) => s.eventsRead);
   const events = list ?? inWindow;
@@ -55,7 +71,7 @@ export function EventList({ store, keep, list, marked = 0, most = MOST }: { stor
   useEffect(() => {
     if (there) document.getElementById(`event-${marked}`)?.scrollIntoView({ block: "center" });
   }, [marked, there]);
-  if (kept.length === 0) return <p class="none">{list || read ? "No events." : "Loading events…"}</p>;
+  if (kept.length === 0) return <p class="none">{(list || read) && !isPending ? "No events." : "Loading events…"}</p>;
   return (
     <>
       <ol class="events">
@@ -71,7 +87,7 @@ export function EventList({ store, keep, list, marked = 0, most = MOST }: { stor
           </li>
         ))}
       </ol>
-      {most === MOST && kept.length > MOST && <p class="aside">{exact(kept.length - MOST)} older events are not shown. Narrow the filter to see them.</p>}
+      {most === MOST && kept.length > MOST && <p class="aside">{hasMore && "More than "}{exact(kept.length - MOST)} older events are not shown. A filter of the events searches those too.</p>}
     </>
   );
 }

@@ -60,7 +60,7 @@ export function GroupPage({ store, id }: { store: Store; id: string }) {
         <GitNote group={g} />
         <Facts>
           <Fact name="Desired" testid="group-desired">{g.desired === 0 ? "own files" : `revision ${g.desired}`}</Fact>
-          <Fact name="Running">{runs.length === 0 ? NONE : runs.map((x) => <span key={x.revision} class={x.revision !== g.desired ? "tone-warn" : undefined}>{plural(x.nodes.length, "gateway")} on {x.revision === 0 ? "own file" : `revision ${x.revision}`}{" "}</span>)}</Fact>
+          <Fact name="Running">{runs.length === 0 ? NONE : runs.map((x) => <span key={x.text} class={x.revision !== g.desired ? "tone-warn" : undefined}>{x.text}{" "}</span>)}</Fact>
           <Fact name="Format">{g.format}</Fact>
           {g.require_preview && <Fact name="Preview">required</Fact>}
         </Facts>
@@ -120,10 +120,10 @@ export function GroupPage({ store, id }: { store: Store; id: string }) {
   );
 }
 
-function RevisionTable({ store, group, revisions, desired, current, nodes }: { store: Store; group: string; revisions: readonly Revision[]; desired: number; current: number | undefined; nodes: { revision: number; nodes: Node[] }[] }) {
+function RevisionTable({ store, group, revisions, desired, current, nodes }: { store: Store; group: string; revisions: readonly Revision[]; desired: number; current: number | undefined; nodes: ReturnType<typeof spread> }) {
   const query = useStore(store, (s) => s.route.query);
   const now = managerNow(store.state, Date.now());
-  const on = (n: number): number => nodes.find((x) => x.revision === n)?.nodes.length ?? 0;
+  const on = (n: number): number => nodes.find((x) => x.revision === n)?.count ?? 0;
   const columns: Column<Revision>[] = [
     { key: "number", label: "Revision", sort: (r) => r.number, raw: (r) => String(r.number), cell: (r) => <>{r.number}{r.number === current && current !== desired && <span class="tag" title="the next edit is based on it">current</span>}</> },
     { key: "message", label: "Message", sort: (r) => r.message, cell: (r) => <span class="message" title={r.message}>{r.message || NONE}</span> },

@@ -12,7 +12,7 @@ import { Course, useAnswer } from "../components/course";
 import { Fact, Facts, Gone } from "../components/facts";
 import { Concerns } from "../components/incidents";
 import { NodeLog } from "../components/logs";
-import { StateMark, Time } from "../components/marks";
+import { conditionsOf, phaseOf, StateMark, Time } from "../components/marks";
 import { More } from "../components/more";
 import { Ribbon } from "../components/ribbon";
 import { WindowPicker } from "../components/window";
@@ -45,8 +45,8 @@ export function NodePage({ store, id }: { store: Store; id: string }) {
         <header class="bar">
           <h1 id="title">{n.name || n.id}</h1>
           <ManagedBadge node={n} />
-          <StateMark state={n.state} why={leaseEnded(n) ? "lease ended" : undefined} />
-          <span class="aside">{n.state_cause}{parseTime(n.state_since) !== undefined && <> since <Time at={parseTime(n.state_since)} now={now} /></>}</span>
+          <StateMark node={n} why={leaseEnded(n) ? "lease ended" : undefined} />
+          <span class="aside">{n.phase_cause}{n.phase_since && <> since <Time at={parseTime(n.phase_since)} now={now} /></>}</span>
           <WindowPicker store={store} shown={got.body && rangeOf(got.body.course)} />
         </header>
         <Concerns store={store} answer={got.body} keep={(i) => concerns(i, { node: id })} />
@@ -58,7 +58,7 @@ export function NodePage({ store, id }: { store: Store; id: string }) {
             <CopyBlock text={joinBlock(managerAddress(overview?.cluster.managers ?? [], location.hostname))} />
           </details>
         )}
-        {(n.conditions ?? []).map((c) => (
+        {conditionsOf(n).map((c) => (
           <p key={c.kind} class="note"><strong>{c.kind.replaceAll("_", " ")}</strong>: {c.cause}, since <Time at={parseTime(c.since)} now={now} /></p>
         ))}
         {n.managed && <NodeActions store={store} n={n} />}
@@ -93,16 +93,16 @@ function NodeActions({ store, n }: { store: Store; n: Node }) {
   const me = useStore(store, (s) => s.me);
   const nodes = useStore(store, (s) => s.overview?.nodes) ?? [];
   const events = useStore(store, (s) => s.events);
-  const begun = useStore(store, (s) => s.doing.get(drainNode(n.id).key)?.at);
+  const seenAt = useStore(store, (s) => parseTime(s.overview?.time)) ?? 0;
   if (!may(me, "operator", "", n.group)) return null;
   const name = n.name || n.id;
-  const others = nodes.filter((x) => x.managed && x.id !== n.id && x.group === n.group && x.state === "alive" && !draining(x)).length;
+  const others = nodes.filter((x) => x.managed && x.id !== n.id && x.group === n.group && phaseOf(x) === "alive").length;
   const traffic = rate(n.activity?.requests_per_second);
   const gone = n.state === "down" || n.state === "left" || n.state === "unreachable";
   return (
     <div class="actions" data-testid="node-actions">
       <More label="Drain, restart or remove" testid="actions">
-        {draining(n) ? (
+        {n.ledger?.drain ? (
           <Act store={store} action={undrainNode(n.id)} label={`Undrain ${name}`} effect={<p>{name} becomes ready, and load balancers send traffic to it again.</p>} testid="undrain" />
         ) : (
           <Act
@@ -133,14 +133,23 @@ function NodeActions({ store, n }: { store: Store; n: Node }) {
           </>
         )}
       </More>
-      <Progress store={store} of={drainNode(n.id).key} done={() => (draining(n) ? `Draining: ${n.activity && n.activity.requests_per_second > 0 ? `${traffic} still arrive (mean of the last minute)` : "no more requests are arriving"}.` : `Requested ${begun === undefined ? "" : span(Date.now() - begun)} ago; waiting for ${name} to confirm.`)} />
+      <Progress store={store} of={drainNode(n.id).key} done={(d) => drainWords(n, seenAt > managerNow(store.state, d.at))} />
       <Progress store={store} of={restartNode(n.id).key} done={(d) => restartWords(events, n.id, name, d.at)} />
       <Progress store={store} of={forgetNode(n.id).key} />
     </div>
   );
 }
 
-const draining = (n: Node): boolean => (n.conditions ?? []).some((c) => c.kind === "draining");
+/** How an order to drain or undrain goes. isSeenSince says that the node is as it was seen after the order. */
+export function drainWords(n: Node, isSeenSince: boolean): string {
+  const [name, phase] = [n.name || n.id, phaseOf(n)];
+  if (!isSeenSince || phase === "drain_pending" || phase === "resuming") return `Waiting for ${name} to confirm.`;
+  if (phase === "alive") return `${name} takes traffic again.`;
+  if (phase !== "draining") return `The order is stored, and ${name} is ${phase.replaceAll("_", " ")}.`;
+  const arriving = n.activity?.requests_per_second;
+  if (arriving === undefined) return "Draining.";
+  return `Draining: ${arriving > 0 ? `${rate(arriving)} still arrive (mean of the last minute)` : "no more requests are arriving"}.`;
+}
 
 /** A restart is done when the node reports it. */
 function restartWords(events: readonly Event[], id: string, name: string, at: number): string {
@@ -161,7 +170,8 @@ const NO_EVENTS: readonly Event[] = [];
 
 /** How the node stood over time, and its events: those of the log with those that came since. */
 function History({ store, n }: { store: Store; n: Node }) {
-  const past = useData(store, nodeEventsPath(n.id)).body?.items ?? NO_EVENTS;
+  const stored = useData(store, nodeEventsPath(n.id)).body;
+  const past = stored?.items ?? NO_EVENTS;
   const live = useStore(store, (s) => s.events);
   const now = managerNow(store.state, Date.now());
   const events = useMemo(() => {
@@ -172,7 +182,7 @@ function History({ store, n }: { store: Store; n: Node }) {
     <section aria-labelledby="events-title" data-testid="history">
       <header class="bar"><h2 id="events-title">History</h2></header>
       {n.managed && <Ribbon list={stretches(events, n.state, now)} now={now} />}
-      <EventList store={store} keep={always} list={events} />
+      <EventList store={store} keep={always} list={events} hasMore={stored?.more} />
     </section>
   );
 }

@@ -19,7 +19,7 @@ import { navigate } from "../navigate";
 import type { Path } from "../need";
 import { evidencePath, groupsPath, loaded, revisionsPath, rolloutPath, shownStep } from "../resources";
 import { diffHref, groupHref, nodeHref, rolloutHref, withKey } from "../routes";
-import { isAverted, nextWords, promoteLabel, reach, revisionName, share, stepSize, touched, underWay } from "../rollouts";
+import { nextWords, promoteLabel, reach, revisionName, share, stepSize, touched, underWay } from "../rollouts";
 import { managerNow, type Store, useData, useNow, useStore } from "../store";
 import { shareOf, type Step, stepsOf } from "../traffic";
 
@@ -48,8 +48,8 @@ export function RolloutPage({ store, id }: { store: Store; id: string }) {
           <span data-testid="rollout-state" data-value={r.state}><RolloutMark r={r} /></span>
           <RevisionMessage store={store} r={r} />
         </header>
-        {isAverted(r) && <p class="cause" data-testid="averted"><strong>The gate caught this change at {plural(r.returned?.length ?? 0, "gateway")}, and it was rolled back.</strong></p>}
-        {r.reason && <p class={isAverted(r) ? "note good" : r.state === "failed" || r.state === "rolling_back" ? "problem bad" : "note"} data-testid="rollout-reason">{sentenceOf(r.reason)}</p>}
+        {r.phase === "averted" && <p class="cause" data-testid="averted"><strong>The gate caught this change at {plural(r.returned?.length ?? 0, "gateway")}, and it was rolled back.</strong></p>}
+        {r.reason && <p class={r.phase === "averted" ? "note good" : r.state === "failed" || r.state === "rolling_back" ? "problem bad" : "note"} data-testid="rollout-reason">{sentenceOf(r.reason)}</p>}
         {r.untested && <p class="note" data-testid="untested">Changed, but not tested by any request: {and(r.untested)}.</p>}
         <LeftOutDrafts drafts={r.left_out} verb="was left out, and waits on the group's page" />
         <Facts>
@@ -103,7 +103,7 @@ function Steer({ store, r }: { store: Store; r: Rollout }) {
       <div class="row">
         {steered && (
           <Act
-            store={store} action={promoteStep(r)} pinned label={promoteLabel(r)} primary={r.steps?.[r.step ?? 0]?.state === "asking"} testid="promote"
+            store={store} action={promoteStep(r)} pinned label={promoteLabel(r)} primary={r.phase === "asking"} testid="promote"
             effect={
               <>
                 <p>This skips the step's gate and is recorded under your name. {after ? <><strong>{plural(more, "more gateway")}</strong> {more === 1 ? "gets" : "get"} revision {r.to}: {exact(Math.min(group.length, count + more))} of {exact(group.length)} will then have it.</> : <>All {exact(group.length)} gateways keep revision {r.to}.</>}</p>
