@@ -39,6 +39,17 @@ func TestARestartIsARunAndAGap(t *testing.T) {
 	}
 }
 
+func TestARestartRightAfterAnExportIsAGap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t)
+		s.runKrakenD([]string{"/a"})
+		stopped := time.Now()
+		s.pass(tally.ExportSkew / 2)
+		s.runKrakenD([]string{"/a"})
+		s.wantGap(api.GapStopped, stopped, stopped)
+	})
+}
+
 func TestAStopWhileTheStoreIsClosed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)

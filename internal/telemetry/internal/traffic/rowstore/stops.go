@@ -25,7 +25,9 @@ func (w *Writer) noteStop() {
 	if showsUncovered && (p.losesLastRequests() || w.db.missedExportsOf(p, l.from, w.Start)) {
 		l.to = w.Start
 	}
-	hadFinalExport := l.to-l.from < increases.ExportSkew
+	// A KrakenD that restarts right after an export has sent that by chance, and may have served more.
+	hasRestarted := p.losesLastRequests() && !w.hasDeltas() && l.to > l.from
+	hadFinalExport := l.to-l.from < increases.ExportSkew && !hasRestarted
 	switch {
 	case l.from == 0, hadFinalExport, !p.isGatewayWithoutSpool():
 		return
