@@ -176,8 +176,8 @@ const secondsBetween = (since = "", until = ""): number => (Date.parse(until) - 
 
 function columnsOf(seen: DeploySeen): Column<DeployEndpoint>[] {
   const seconds = {
-    before: secondsBetween(seen.before_since, seen.before_until),
-    after: secondsBetween(seen.after_since, seen.after_until),
+    before: seen.before_seconds ?? secondsBetween(seen.before_since, seen.before_until),
+    after: seen.after_seconds ?? secondsBetween(seen.after_since, seen.after_until),
   };
   const figures = MEASURES.flatMap(({ label, of, hidden = false }) =>
     (["before", "after"] as const).map((side): Column<DeployEndpoint> => ({
