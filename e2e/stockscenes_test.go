@@ -138,6 +138,7 @@ func TestANodeAndAStockKrakenDTellTheSame(t *testing.T) {
 			testkit.WaitFor(t, "the budget equals the clients' log", r.compareBudget)
 			testkit.WaitFor(t, "the breaker's incident has all its failures", r.compareHarm)
 			testkit.WaitFor(t, "the requests are found", r.compareRequests)
+			testkit.WaitFor(t, "each count links to its requests", func() error { return r.compareLinks(r.isExplained) })
 		})
 	}
 }
@@ -345,6 +346,11 @@ func (r *sceneRun) compareHarm() error {
 // isClose allows a stock KrakenD one request that ended while it collected its layers one after the other.
 func (r *sceneRun) isClose(got, want uint64) bool {
 	return got == want || (r.isStock && max(got, want)-min(got, want) == 1)
+}
+
+// isExplained allows traces to show the requests to which the counts have given another result than the log.
+func (r *sceneRun) isExplained(found, counted uint64) bool {
+	return r.isClose(found, counted) || max(found, counted)-min(found, counted) <= r.unexplained
 }
 
 func (r *sceneRun) compareCounts() (err error) {

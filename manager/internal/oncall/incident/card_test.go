@@ -53,6 +53,26 @@ func TestACardKeepsItsCriticalOutage(t *testing.T) {
 	})
 }
 
+func TestTheRequestsOfARemovedRouteAreSoughtWithoutIt(t *testing.T) {
+	scene(t, "seed", func(f *fleet) {
+		f.route("/b", 10)
+		r := f.route("/a", 5)
+		f.hold(0, 10*time.Minute)
+		inferred := noRoute
+		inferred.derived = true
+		r.rate = 0
+		f.route("", 5).fail = f.share(1, inferred)
+		f.run(2 * time.Minute)
+
+		in := f.only(1)
+		selected, _ := f.watcher.Select(in.ID, api.HarmRejected, 0)
+		if len(selected.Any) != 1 || strings.Contains(in.Examples, "route=") {
+			f.t.Fatalf("got the selections %+v and the examples %s; want one, and no route", selected.Any, in.Examples)
+		}
+		f.want(string(selected.Any[0].Filters), `^status=404&reason=no_route&group=shop$`)
+	})
+}
+
 func TestEveryCountAndTimeHasItsDoubt(t *testing.T) {
 	scene(t, "seed", func(f *fleet) {
 		store := &lossyStore{Store: f.traffic}
