@@ -66,9 +66,10 @@ func TestTheRequestsOfARemovedRouteAreSoughtWithoutIt(t *testing.T) {
 
 		in := f.only(1)
 		selected, _ := f.watcher.Select(in.ID, api.HarmRejected, 0)
-		if len(selected.Any) != 1 || strings.Contains(in.Examples, "route=") {
+		if len(selected.Any) != 1 || strings.Contains(in.Examples, "&route=") {
 			f.t.Fatalf("got the selections %+v and the examples %s; want one, and no route", selected.Any, in.Examples)
 		}
+		f.want(in.Examples, `reason=no_route`)
 		f.want(string(selected.Any[0].Filters), `^status=404&reason=no_route&group=shop$`)
 	})
 }

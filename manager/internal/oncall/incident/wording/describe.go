@@ -8,6 +8,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
@@ -75,7 +76,7 @@ func Describe(all harm.Cluster, n Names, agent string) (api.Incident, Parts, har
 		endpoints = failed.Endpoints()
 		s.Share = failed.Share()
 	}
-	if !lead.Symptom.Derived {
+	if !lead.Symptom.Derived || lead.Symptom.Reason == reason.NoRoute { // Any gateway shows that a request has no route.
 		in.Reason = string(lead.Symptom.Reason)
 	}
 	target, where := n.target(c, &in, endpoints)
