@@ -24,11 +24,14 @@ type resource struct {
 	// Attributes has the hash of each attribute but the instance ID, in order.
 	Attributes []uint64 `json:"attributes"`
 	Host       string   `json:"host,omitempty"`
+	// Environment is empty if it names none, or was stored by a version up to 0.9.
+	Environment string `json:"environment,omitempty"`
 }
 
 func resourceOf(attrs wire.Attrs) resource {
 	service, _ := attrs.Get(attrService)
 	r := resource{Service: xxhash.Sum64String(service.View()), Host: meaning.Text(attrs, hostAttributes...)}
+	r.Environment = meaning.Text(attrs, dialect.EnvironmentAttributes...)
 	r.Attributes = make([]uint64, 0, len(attrs))
 	for _, a := range attrs {
 		if a.Key != attrInstance {

@@ -171,6 +171,26 @@ func TestNames(t *testing.T) {
 	}
 }
 
+func TestEarlySpansGetNoNameOfAnotherEnvironment(t *testing.T) {
+	const environment = "deployment.environment"
+
+	r := newRig(t)
+	ofSpans := func(name, version string) string {
+		var attrs wire.Attrs
+		attrs.Put(attrService, "gw")
+		attrs.Put(environment, name)
+		attrs.Put("service.version", version)
+		return r.names.ofResource(attrs, "gw@192.0.2.1", netip.MustParseAddr("192.0.2.1"))
+	}
+	production := r.send(sender{attrs: []string{environment, "production"}, start: time.Now().Add(-time.Hour)}, 1)
+	early := ofSpans("staging", "1")
+	staging := r.send(sender{attrs: []string{environment, "staging"}, start: time.Now().Add(-time.Minute)}, 1)
+	got := []string{early, ofSpans("staging", "2"), ofSpans("production", "2")}
+	if want := []string{staging, staging, production}; staging == production || !slices.Equal(got, want) {
+		t.Errorf("got the names %q; want %q", got, want)
+	}
+}
+
 func TestSteadyOffsetsAreCorrected(t *testing.T) {
 	for behind, exportsAsSent := range map[time.Duration]int{0: 0, 2 * time.Minute: 2, -2 * time.Minute: 0, -time.Hour: 0} {
 		synctest.Test(t, func(t *testing.T) {

@@ -228,14 +228,19 @@ func (n *names) newName(x *export, given string, peer netip.Addr, arrived time.T
 		return p.Name
 	}
 	isFree := func(name string) bool { return n.holders[name] == nil || x.canFollow(n.holders[name], arrived) }
-	if isFree(given) {
+	return firstName(given, x.resource.Host, isFree)
+}
+
+// firstName returns the first name for a process at an address that fits.
+func firstName(given, host string, fits func(name string) bool) string {
+	if fits(given) {
 		return given
 	}
-	if host := x.resource.Host; host != "" && isFree(given+"~"+host) {
+	if host != "" && fits(given+"~"+host) {
 		return given + "~" + host
 	}
 	for i := 2; ; i++ {
-		if name := given + "~" + strconv.Itoa(i); isFree(name) {
+		if name := given + "~" + strconv.Itoa(i); fits(name) {
 			return name
 		}
 	}
@@ -317,7 +322,16 @@ func (n *names) ofResource(attrs wire.Attrs, given string, peer netip.Addr) stri
 		found = p
 	}
 	if found == nil {
-		return given
+		return n.likelyName(&r, given)
 	}
 	return found.Name
+}
+
+// likelyName returns the name that a process will probably get with its first metrics. Its spans can arrive
+// earlier, and must not count for the gateway of another environment at its address.
+func (n *names) likelyName(r *resource, given string) string {
+	return firstName(given, r.Host, func(name string) bool {
+		p := n.holders[name]
+		return p == nil || r.Environment == "" || p.Resource.Environment == "" || p.Resource.Environment == r.Environment
+	})
 }
