@@ -212,7 +212,8 @@ export function useNaming(store: Store): Naming {
     const nodes = store.state.overview?.nodes ?? [];
     const names = new Map(nodes.map((n) => [n.id, n.name]));
     const service = (group: string): string => nodes.find((n) => n.group === group)?.service || group || "unmanaged gateways";
-    return { node: (id) => names.get(id) || id, service, groups: new Set(nodes.map((n) => n.group)).size > 1 };
+    const isManaged = (group: string): boolean => group !== "" && !nodes.some((n) => n.group === group && !n.managed);
+    return { node: (id) => names.get(id) || id, service, isManaged, groups: new Set(nodes.map((n) => n.group)).size > 1 };
   }, [fleet]);
 }
 

@@ -8,7 +8,7 @@ import type { Get } from "./need";
 import { answerNeed, markedOf, questionOf } from "./question";
 import { parseRoute } from "./routes";
 import { restDwarfs, seriesOf } from "./series";
-import { countsOf, linesOf, stepFor, stepsOf } from "./traffic";
+import { countsOf, linesOf, stepFor, stepsOf, valueOf } from "./traffic";
 import { covering, trendsOf } from "./trends";
 
 test("the kinds add up, and a call that a breaker stopped is none", () => {
@@ -28,7 +28,7 @@ test("a chart has every step, and marks those that are cut or still to be report
 
 test("a comparison keeps what has vanished, and what was never called", () => {
   const row = (route: string, requests: number) => trafficRow({ method: "GET", route, requests });
-  const lines = linesOf(["endpoint"], { node: String, groups: false, service: String }, false, [row("/a", 5)], [row("/a", 2), row("/b", 3)], [row("/a", 0), row("/c", 0)]);
+  const lines = linesOf(["endpoint"], { node: String, groups: false, service: String, isManaged: Boolean }, false, [row("/a", 5)], [row("/a", 2), row("/b", 3)], [row("/a", 0), row("/c", 0)]);
   expect(lines.map((l) => [l.values[0]?.name, l.requests, l.before.requests])).toEqual([["GET /a", 5, 2], ["GET /b", 0, 3], ["GET /c", 0, 0]]);
 });
 
@@ -94,7 +94,7 @@ const byNode: TrafficList = {
 
 test("a node that lost its share falls to zero, and the rest comes last", () => {
   const table = traffic(trafficRow({ node: "gw-2", latency: { p50: 1, p95: 2, p99: 3 } }));
-  const all = seriesOf(byNode, table, ["node"], { node: String, groups: false, service: String }, false);
+  const all = seriesOf(byNode, table, ["node"], { node: String, groups: false, service: String, isManaged: Boolean }, false);
   expect(all.map((s) => [s.name.replace(/\s/, " "), s.steps.map((step) => step.requests), s.total.requests, s.total.latency?.p95])).toEqual([
     ["gw-2", [5, 0], 5, 2], ["gw-10", [8, 9], 17, undefined], ["12 others", [90, 0], 90, undefined],
   ]);
@@ -111,4 +111,10 @@ test("trends are read again only for new rows, and for few", () => {
   expect(covering(read, ["b", "", "a"])).toBe(read);
   expect(covering(read, ["d"])).toEqual(["d", "a", "b", "c"]);
   expect(covering(read, Array.from({ length: 1500 }, (_, i) => `/${i}`))).toHaveLength(48);
+});
+
+test("the row of a stock gateway selects no revision, because the manager finds none of its requests by one", () => {
+  const naming = { node: String, groups: true, service: String, isManaged: (group: string) => group === "eu" };
+  expect(valueOf({ group: "eu" }, "revision", naming).filter).toEqual({ group: "eu", revision: "0" });
+  expect(valueOf({ group: "" }, "revision", naming).filter).toEqual({ group: "-" });
 });

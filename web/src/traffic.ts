@@ -109,6 +109,8 @@ export interface Naming {
   node: (id: string) => string;
   groups: boolean;
   service: (group: string) => string;
+  /** Only the gateways of such a group have revisions. */
+  isManaged: (group: string) => boolean;
 }
 
 export function valueOf(row: Partial<TrafficRow>, by: Dimension, naming: Naming): Value {
@@ -118,6 +120,7 @@ export function valueOf(row: Partial<TrafficRow>, by: Dimension, naming: Naming)
     naming.groups ? { id: `${name}\t${group}`, name: `${name} in ${service}`, filter: { ...filter, group: groupValue(group) } } : { id: name, name, filter };
   if (by === "group") return { id: group, name: service, filter: { group: groupValue(group) } };
   if (by === "endpoint") return route ? ofGroup(`${method} ${route}`.trim(), { method, route }) : ofGroup(`${method} (no route)`, { method, reason: "no_route" });
+  if (by === "revision" && !revision && !naming.isManaged(group)) return ofGroup("no revision", {});
   if (by === "revision") return ofGroup(revision ? `revision ${revision}` : "own file", { revision: String(revision) });
   const id = String(row[by] ?? "");
   if (id === "") return { id, name: { consumer: "other consumers", reason: "served", status: "no response", node: "unknown", backend: "no backend" }[by] };
