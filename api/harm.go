@@ -103,10 +103,17 @@ func (c HarmCounts) Plus(other HarmCounts) (sum HarmCounts) {
 // String returns a text such as "140 failed requests and 234 slow requests".
 func (c HarmCounts) String() string { return words.And(c.phrases("")) }
 
+// CertaintyOf returns the doubt that the other kinds cast on the count of one, or on their sum for "". Gateways do not
+// time incomplete responses apart from others. Each is taken for a slow one, so slow requests beside it can be uncounted.
+func (c HarmCounts) CertaintyOf(kind HarmKind) Certainty {
+	hasBoth := c[HarmSlow] > 0 && c[HarmIncomplete] > 0
+	return CertaintyOf(false, hasBoth && (kind == HarmSlow || kind == ""))
+}
+
 // phrases returns one for each kind.
 func (c HarmCounts) phrases(certainty Certainty) (list []string) {
 	for _, kind := range c.Kinds() {
-		count := NewHarmCount(kind, c[kind], certainty)
+		count := NewHarmCount(kind, c[kind], cmp.Or(certainty, c.CertaintyOf(kind)))
 		list = append(list, count.Certainty.Qualify(words.Count(count.Requests, kind.noun())))
 	}
 	return list

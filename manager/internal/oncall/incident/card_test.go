@@ -2,11 +2,13 @@ package incident
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/report/postmortem"
 	"github.com/binnacle-project/binnacle/manager/access"
@@ -50,6 +52,26 @@ func TestACardKeepsItsCriticalOutage(t *testing.T) {
 			f.t.Fatalf("after a restart: got the selections %+v; want one", selected.Any)
 		}
 		f.want(string(selected.Any[0].Filters), `^route=GET\+%2Fa&status=500&reason=connection_refused&group=shop$`)
+	})
+}
+
+func TestSlowRequestsBesideIncompleteOnesAreALowerBound(t *testing.T) {
+	scene(t, "seed", func(f *fleet) {
+		r := f.route("/a", 5)
+		f.hold(0, 5*time.Minute)
+		r.fail = f.share(1, failure{reason: reason.Incomplete, status: 200, backend: true, call: reason.ConnectionRefused})
+		f.run(time.Minute)
+		r.fail, r.latency = nil, 300*time.Millisecond
+		f.run(3 * time.Minute)
+
+		in := f.only(2)
+		f.want(in.Card.Harm.Requests, `^\d+ incomplete responses and at least \d+ slow requests$`)
+		f.want(in.Episodes[1].HarmedRequests(), `^at least \d+ slow requests$`)
+		h := in.Card.Harm
+		got := []api.Certainty{h.Counts[0].Certainty, h.Counts[1].Certainty, h.All.Certainty, in.Episodes[1].Harm[0].Certainty}
+		if want := []api.Certainty{"", api.AtLeast, api.AtLeast, api.AtLeast}; !slices.Equal(got, want) {
+			f.t.Errorf("got the certainties %q; want %q", got, want)
+		}
 	})
 }
 

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"net/url"
 	"slices"
 	"strconv"
@@ -30,6 +31,9 @@ func (r *Record) Select(kind api.HarmKind, episode int, nameOf func(digest strin
 		counted = &parts[0]
 	}
 	s := harm.Selected{HarmCount: counted.countOf(kind)}
+	if counted.CountsByKind()[api.HarmSlow] > 0 {
+		s.Certainty = cmp.Or(s.Certainty, r.CountsByKind().CertaintyOf(kind))
+	}
 	var lasts bool
 	for i := range parts {
 		p := &parts[i]

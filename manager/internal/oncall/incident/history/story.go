@@ -116,6 +116,9 @@ func (r *Record) SetEpisodes() {
 			Backends: p.Backends, Endpoints: p.Endpoints, EndpointCount: p.EndpointCount, Counts: p.CountsByKind(),
 			Certainty: api.CertaintyOf(p.Estimated, p.AtLeast),
 		}
+		if e.Counts[api.HarmSlow] == e.Counts.Total() && e.Counts.Total() > 0 {
+			e.Certainty = cmp.Or(e.Certainty, r.Counts.CertaintyOf(api.HarmSlow))
+		}
 		e.Harm = r.linkedCounts(e.Counts, i+1)
 		e.Slow, e.Missing = e.Counts[api.HarmSlow], e.Counts[api.HarmMissing]
 		e.Failed = e.Counts.Total() - e.Slow - e.Missing
