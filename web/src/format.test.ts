@@ -38,7 +38,7 @@ describe("durations", () => {
     [-5, "0 s"], [12_300, "12 s"], [61_000, "1 min"], [3_600_000, "1 h"], [7_500_000, "2 h 5 min"], [40_000_000, "11 h"], [4 * 86_400_000, "4 d"],
   ])("span(%d) = %s", (n, want) => expect(plain(f.span(n))).toBe(want));
 
-  test.each([[30, "last 30 s"], [60, "last 1 min"], [300, "last 5 min"], [3600, "last 1 h"], [86400, "last 24 h"]])(
+  test.each([[30, "last 30 s"], [60, "last 1 min"], [300, "last 5 min"], [3600, "last 1 h"], [86400, "last 24 h"], [129_600, "last 36 h"], [216_000, "last 2 d 12 h"]])(
     "windowName(%d) = %s", (n, want) => expect(plain(f.windowName(n))).toBe(want));
 
   test("ago", () => {
@@ -56,6 +56,7 @@ describe("times", () => {
   test("when leaves out what today says", () => {
     expect(f.when(now - 3_600_000, now)).toBe("13:05");
     expect(f.when(new Date(2026, 10, 22, 2, 41).getTime(), now)).toBe("Nov 22 02:41");
+    expect(f.when(new Date(2026, 10, 22, 2, 41, 7).getTime(), now, true)).toBe("Nov 22 02:41:07");
     expect(f.when(new Date(2025, 10, 22, 2, 41).getTime(), now)).toBe("2025 Nov 22 02:41");
   });
   test("hoverTime", () => {

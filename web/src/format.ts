@@ -129,9 +129,9 @@ const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "
 export function when(at: number, now: number, withSeconds = false): string {
   const d = new Date(at);
   const n = new Date(now);
-  if (d.getFullYear() !== n.getFullYear()) return `${d.getFullYear()} ${MONTHS[d.getMonth()]} ${d.getDate()} ${clock(at)}`;
+  if (d.getFullYear() !== n.getFullYear()) return `${d.getFullYear()} ${MONTHS[d.getMonth()]} ${d.getDate()} ${clock(at, withSeconds)}`;
   if (d.getMonth() === n.getMonth() && d.getDate() === n.getDate()) return clock(at, withSeconds);
-  return `${MONTHS[d.getMonth()]} ${d.getDate()} ${clock(at)}`;
+  return `${MONTHS[d.getMonth()]} ${d.getDate()} ${clock(at, withSeconds)}`;
 }
 
 /** A day on an axis: Nov 22. */
@@ -143,9 +143,10 @@ export function hoverTime(at: number, now: number): string {
   return at <= now ? `${utc} UTC, ${ago(at, now)}` : `${utc} UTC, in ${span(at - now)}`;
 }
 
-/** Names a window of so many seconds: "last 30 s", "last 5 min", "last 24 h". */
+/** Names a window of so many seconds: "last 30 s", "last 5 min", "last 36 h". */
 export function windowName(s: number): string {
-  return `last ${s < 60 ? `${sig3(s)}${NBSP}s` : s === 86400 ? `24${NBSP}h` : span(s * 1000)}`;
+  const isInHours = s < 2 * 86400 && s % 3600 === 0;
+  return `last ${isInHours ? `${s / 3600}${NBSP}h` : countdown(s * 1000)}`;
 }
 
 /** Names a fixed window: "02:41 – 03:10", with seconds if it is shorter than ten minutes. */
