@@ -59,10 +59,12 @@ func TestAThinVerdictSaysWhatItSaw(t *testing.T) {
 }
 
 func TestARateOfADeployDividesByTheTimeThatWasSeen(t *testing.T) {
-	for _, secondOfStep := range []int{1, 5, 9} {
+	for i := range 20 {
+		secondOfStep := i / 2
 		synctest.Test(t, func(t *testing.T) {
 			const perSecond = 5
 			w := newWorld(t, 1)
+			w.sharesAddress = i%2 == 1
 			w.clients = func() []request { return slices.Repeat([]request{{checkout, http.StatusOK, 0.03}}, perSecond) }
 			w.startManager()
 			defer w.stopManager()
@@ -74,7 +76,7 @@ func TestARateOfADeployDividesByTheTimeThatWasSeen(t *testing.T) {
 			s := w.deploys()[0].Seen
 			before, after := s.Before.Requests/s.BeforeSeconds, s.After.Requests/s.AfterSeconds
 			if isRight := math.Abs(before-perSecond) < 0.1 && math.Abs(after-perSecond) < 0.1; !isRight {
-				t.Errorf("a deploy in second %d: got %.2f and %.2f requests a second; want %d", secondOfStep, before, after, perSecond)
+				t.Errorf("a deploy in second %d, at the same address %t: got %.2f and %.2f requests a second; want %d", secondOfStep, w.sharesAddress, before, after, perSecond)
 			}
 		})
 	}

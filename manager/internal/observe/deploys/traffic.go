@@ -275,6 +275,21 @@ func (t *trial) wasBroken(before *tally.Row) bool {
 	return t.baseline.hasFailed && c.bad[failed]+c.bad[rejected] > c.requests/2
 }
 
+// awaitsFirstLook reports whether the store still holds back the first requests of the new processes. It does so for
+// one more export if a restart has left out an export of their name.
+func (t *trial) awaitsFirstLook(ctx context.Context, r tally.Reader, f *fleet) (bool, error) {
+	to := t.read.Add(t.look)
+	names := f.namesOf(f.where(t.isNew), t.read, to)
+	if len(t.new) > 0 || len(names) == 0 || f.now.Sub(to) > 2*t.look {
+		return false, nil
+	}
+	result, err := r.Read(ctx, tally.Query{Scope: t.scopeOf(names), Since: t.read, Until: to})
+	if err != nil {
+		return false, fmt.Errorf("read the traffic of %s: %w", t.deploy.Service, err)
+	}
+	return !result.IncompleteSince.IsZero(), nil
+}
+
 // readLook reads the next look.
 func (t *trial) readLook(ctx context.Context, r tally.Reader, f *fleet) error {
 	from, to := t.read, t.read.Add(t.look)

@@ -30,6 +30,9 @@ func (t *trial) advance(ctx context.Context, r tally.Reader, f *fleet, c course)
 	d := &t.deploy
 	whole := t.wholeUntil(f, c)
 	for d.Result == "" && !t.read.Add(t.look).After(whole) && t.read.Before(t.deadline()) {
+		if isPending, err := t.awaitsFirstLook(ctx, r, f); isPending || err != nil {
+			return err
+		}
 		if t.before == nil {
 			if err := t.readBefore(ctx, r, f); err != nil {
 				return err
