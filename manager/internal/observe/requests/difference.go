@@ -57,6 +57,7 @@ func (a API) explainDifference(q *question, s *api.RequestSummary, count *api.Ha
 	add(hasExpired, "The traces from before "+utcMinute(expired)+" have expired.")
 	add(!haveAllExpired, whySampled)
 	add(isRecent && count != nil, whyLate)
+	add(q.hasEnd && count != nil && q.selected == nil, whyEdges)
 	return strings.Join(sentences, " ")
 }
 

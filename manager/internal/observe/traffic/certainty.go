@@ -9,18 +9,23 @@ import (
 )
 
 // qualify gives each row of a list the certainty of its counts, and a rate that divides by the time that was seen.
-func qualify(list *api.TrafficList) {
+func qualify(list *api.TrafficList, gaps []api.UsageGap) {
+	// The counts of consumers say only from when on they are incomplete.
+	explains := func(g api.UsageGap) bool { return g.Since.Equal(list.IncompleteSince) }
+	if !list.IncompleteSince.IsZero() && !slices.ContainsFunc(gaps, explains) {
+		gaps = append(slices.Clip(gaps), api.UsageGap{Since: list.IncompleteSince, Until: list.Until, Cause: api.GapLate})
+	}
 	list.Partial = !list.DataSince.IsZero() || !list.IncompleteSince.IsZero()
 	hasGroups := namesGroups(list.By)
 	for i := range list.Rows {
-		qualifyRow(&list.Rows[i], list, hasGroups && !list.Rows[i].Rest)
+		qualifyRow(&list.Rows[i], list, gaps, hasGroups && !list.Rows[i].Rest)
 	}
 	if list.Total != nil {
-		qualifyRow(list.Total, list, false)
+		qualifyRow(list.Total, list, gaps, false)
 	}
 }
 
-func qualifyRow(row *api.TrafficRow, list *api.TrafficList, hasGroup bool) {
+func qualifyRow(row *api.TrafficRow, list *api.TrafficList, gaps []api.UsageGap, hasGroup bool) {
 	since, until := list.Since, list.Until
 	if !row.Time.IsZero() {
 		since = row.Time
@@ -36,22 +41,11 @@ func qualifyRow(row *api.TrafficRow, list *api.TrafficList, hasGroup bool) {
 		ofOtherGroup := hasGroup && !g.Concerns(row.Group)
 		return overlaps && !ofOtherNode && !ofOtherGroup
 	}
-	for _, g := range gapsOf(list) {
+	for _, g := range gaps {
 		if concernsRow(g) {
 			row.Certainty = withGap(row.Certainty, g.Cause)
 		}
 	}
-}
-
-// gapsOf returns the gaps of a list, and one of all gateways for those that it does not list.
-func gapsOf(list *api.TrafficList) []api.UsageGap {
-	rest := api.UsageGap{Since: list.IncompleteSince, Until: list.Until, Cause: api.GapMissing}
-	if list.MoreGaps > 0 {
-		rest.Since = list.Gaps[len(list.Gaps)-1].Since
-	} else if rest.Since.IsZero() || slices.ContainsFunc(list.Gaps, func(g api.UsageGap) bool { return g.Since.Equal(rest.Since) }) {
-		return list.Gaps
-	}
-	return append(slices.Clip(list.Gaps), rest)
 }
 
 // withGap returns the certainty of a count that has one more gap.

@@ -21,7 +21,7 @@ func TestAGapCastsDoubtOnlyOnWhatItNames(t *testing.T) {
 	f := func(list api.TrafficList, want ...api.Certainty) {
 		t.Helper()
 		list.Since, list.Until, list.Rows = noon, minute(6), slices.Clone(list.Rows)
-		qualify(&list)
+		qualify(&list, list.Gaps)
 		var got []api.Certainty
 		for _, row := range list.Rows {
 			got = append(got, row.Certainty)
@@ -42,15 +42,9 @@ func TestAGapCastsDoubtOnlyOnWhatItNames(t *testing.T) {
 	f(withGaps("status", []api.TrafficRow{{Status: 200}}, gap(api.GapStopped, "staging", "b")), atLeast)
 	f(withGaps(api.ByNode, []api.TrafficRow{{Node: "a"}, {Node: "b"}}, gap(api.GapStopped, "staging", "b")), exact, atLeast)
 
-	stops := gap(api.GapStopped, "", "")
-	stops.Groups = &[]binnacle.Group{"staging"}
-	f(withGaps(api.ByGroup, byGroup, stops), exact, atLeast)
-
 	steps := withGaps(api.ByCluster, []api.TrafficRow{{Time: noon}, {Time: minute(2)}, {Time: minute(4)}}, gap(api.GapStopped, "", "a"))
 	steps.Step = 120
 	f(steps, exact, atLeast, exact)
-	steps.MoreGaps = 1
-	f(steps, exact, atLeast, atLeast)
 
 	// The counts of consumers have no list of gaps.
 	f(api.TrafficList{By: api.ByGroup, Rows: byGroup, IncompleteSince: minute(5)}, atLeast, atLeast)
@@ -62,7 +56,7 @@ func TestARateDividesByTheTimeThatWasSeen(t *testing.T) {
 		By: api.ByCluster, Since: noon.Add(-time.Hour), Until: noon.Add(90 * time.Second), DataSince: noon,
 		Rows: []api.TrafficRow{{Requests: 500}},
 	}
-	qualify(&list)
+	qualify(&list, nil)
 	if got := list.Rows[0].RequestsPerSecond; got != 5 || !list.Partial {
 		t.Errorf("got %v requests a second, and partial is %t; want 5 in a partial range", got, list.Partial)
 	}

@@ -16,15 +16,14 @@ import (
 const maxGaps = 20
 
 // addGaps says what the range of list lacks. list.IncompleteSince has the exports that are still due.
-// It reports whether the range shares estimated time with another.
-func (r Reader) addGaps(list *api.TrafficList, reader tally.Reader, asked *tally.Query) (isEstimate bool) {
+// It returns all gaps, of which the list has only the first, with its stops joined.
+func (r Reader) addGaps(list *api.TrafficList, reader tally.Reader, asked *tally.Query) (all []api.UsageGap) {
 	if !r.forCaller {
-		return false
+		return nil
 	}
 	if first := reader.FirstExport(asked.Selects); first.Sub(list.Since) > tally.FirstExportSlack {
 		list.DataSince = first.UTC()
 	}
-	var all []api.UsageGap
 	if !list.IncompleteSince.IsZero() {
 		all = append(all, api.UsageGap{Since: list.IncompleteSince, Until: list.Until, Cause: api.GapLate, Group: asked.Group.Single()})
 	}
@@ -39,7 +38,6 @@ func (r Reader) addGaps(list *api.TrafficList, reader tally.Reader, asked *tally
 		isSummed := g.Cause == api.GapEstimated && list.Step == 0 && !g.Since.Before(list.Since) && !g.Until.After(list.Until)
 		if concerns(g, asked) && !isSummed {
 			all = append(all, g)
-			isEstimate = isEstimate || g.Cause == api.GapEstimated
 		}
 	}
 
@@ -54,13 +52,13 @@ func (r Reader) addGaps(list *api.TrafficList, reader tally.Reader, asked *tally
 			list.IncompleteSince = timerange.Earlier(cmp.Or(list.IncompleteSince, g.Since), g.Since)
 		}
 	}
-	all = joinStops(all)
-	slices.SortFunc(all, func(a, b api.UsageGap) int {
+	joined := joinStops(all)
+	slices.SortFunc(joined, func(a, b api.UsageGap) int {
 		return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Node, b.Node), cmp.Compare(a.Cause, b.Cause))
 	})
-	list.Gaps = all[:min(len(all), maxGaps)]
-	list.MoreGaps = len(all) - len(list.Gaps)
-	return isEstimate
+	list.Gaps = joined[:min(len(joined), maxGaps)]
+	list.MoreGaps = len(joined) - len(list.Gaps)
+	return all
 }
 
 // GapsOf says what the counts of one group lack in a range, as GET /v1/traffic does.
@@ -73,10 +71,11 @@ func (r Reader) GapsOf(g binnacle.Group, since, until, lateSince time.Time) api.
 	var asked tally.Query
 	asked.Group = filter.OfGroup(g)
 	r.forCaller = true
-	isEstimate := r.addGaps(&list, tally.Reader{Metrics: r.Metrics}, &asked)
 	var certainty api.Certainty
-	for _, gap := range gapsOf(&list) {
+	var isEstimate bool
+	for _, gap := range r.addGaps(&list, tally.Reader{Metrics: r.Metrics}, &asked) {
 		certainty = withGap(certainty, gap.Cause)
+		isEstimate = isEstimate || gap.Cause == api.GapEstimated
 	}
 	return api.Period{
 		Since: since.UTC(), Until: until.UTC(), IncompleteSince: list.IncompleteSince.UTC(), Certainty: certainty,

@@ -71,6 +71,8 @@ type Reader struct {
 type table struct {
 	api.TrafficList // without Rows
 	rows            []timedRow
+	// gaps has all, also those that the list joins or leaves out.
+	gaps []api.UsageGap
 }
 
 type timedRow struct {
@@ -93,7 +95,7 @@ func (r Reader) Read(ctx context.Context, q api.TrafficQuery) (api.TrafficList, 
 	}
 	slices.SortFunc(t.Rows, compareRows)
 	if r.forCaller {
-		qualify(&t.TrafficList)
+		qualify(&t.TrafficList, t.gaps)
 	}
 	return t.TrafficList, nil
 }
@@ -206,7 +208,7 @@ func (r Reader) readRequests(ctx context.Context, q api.TrafficQuery, asked tall
 			note(&list, noRevisions)
 		}
 	}
-	r.addGaps(&list.TrafficList, reader, &asked)
+	list.gaps = r.addGaps(&list.TrafficList, reader, &asked)
 	if since := excluded.IncompleteSince; !since.IsZero() {
 		list.IncompleteSince = timerange.Earlier(cmp.Or(list.IncompleteSince, since), since)
 	}
