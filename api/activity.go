@@ -36,6 +36,8 @@ type Latency struct {
 	P50Range DurationRange `json:"p50_range,omitzero"`
 	P95Range DurationRange `json:"p95_range,omitzero"`
 	P99Range DurationRange `json:"p99_range,omitzero"`
+	// Certainty is about for a stock KrakenD, whose narrow buckets can put a quantile off by half.
+	Certainty Certainty `json:"certainty,omitempty"`
 }
 
 // DurationRange is a range of seconds. A bound of zero is none.

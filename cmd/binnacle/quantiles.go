@@ -6,12 +6,16 @@ import (
 )
 
 // quantileText prints a quantile, or its range if the gateway's bucket is too wide for a figure.
-func quantileText(seconds float64, within api.DurationRange) string {
-	return words.Quantile(seconds, within.Min, within.Max)
+func quantileText(seconds float64, within api.DurationRange, c api.Certainty) string {
+	text := words.Quantile(seconds, within.Min, within.Max)
+	if within != (api.DurationRange{}) {
+		return text
+	}
+	return doubtMark(c) + text
 }
 
-func p50Text(l *api.Latency) string { return quantileText(l.P50, l.P50Range) }
+func p50Text(l *api.Latency) string { return quantileText(l.P50, l.P50Range, l.Certainty) }
 
-func p95Text(l *api.Latency) string { return quantileText(l.P95, l.P95Range) }
+func p95Text(l *api.Latency) string { return quantileText(l.P95, l.P95Range, l.Certainty) }
 
-func p99Text(l *api.Latency) string { return quantileText(l.P99, l.P99Range) }
+func p99Text(l *api.Latency) string { return quantileText(l.P99, l.P99Range, l.Certainty) }

@@ -1885,6 +1885,8 @@ export interface Latency {
   p50_range?: DurationRange;
   p95_range?: DurationRange;
   p99_range?: DurationRange;
+  /** `certainty` is about for a stock KrakenD, whose narrow buckets can put a quantile off by half. */
+  certainty?: Certainty;
 }
 
 /** LatencySplit divides the mean duration of an endpoint's requests, in seconds. Requests whose client gave up are left out. */

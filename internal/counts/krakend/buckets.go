@@ -31,11 +31,12 @@ func SetRangesOf(l *api.Latency, h *histogram.FloatHistogram) {
 // AreBounds reports whether a histogram has KrakenD's buckets.
 func AreBounds(seconds []float64) bool { return slices.Equal(seconds, bounds) }
 
-// SetRanges gives a range to each quantile that lies in a wide bucket. All durations must have come in KrakenD's
+// SetRanges gives a range to each quantile that lies in a wide bucket, and marks the others as estimates. All durations must have come in KrakenD's
 // buckets, and have been spread over those of tally.Bucket. below returns their share up to an edge of the latter.
 func SetRanges(l *api.Latency, below func(seconds float64) float64) {
 	const p50, p95, p99 = 0.5, 0.95, 0.99
 
+	l.Certainty = api.About
 	l.P50Range = rangeOf(l.P50, p50, below)
 	l.P95Range = rangeOf(l.P95, p95, below)
 	l.P99Range = rangeOf(l.P99, p99, below)
