@@ -10,6 +10,7 @@ test.each([
   [latencyOf({ p95: 9.25, p95_range: { min: 5, max: 10 } }, "p95"), "5 to 10 s"],
   [latencyOf({ p95: 10.1, p95_range: { min: 10 } }, "p95"), "over 10 s"],
   [latencyOf({ p95: 0.12, p99_range: { min: 10 } }, "p95"), "120 ms"],
+  [latencyOf({ p95: 0.986, certainty: "about" }, "p95"), "about 986 ms"],
   [latencyOf(null, "p95"), "–"],
   [range(LATENCY, 0.9, 0.75, 1.5), "750 ms to 1.5 s"],
   [range(COUNT, 1200, 1200, 1230), "1,200 to 1,230"],
@@ -27,8 +28,8 @@ test.each([
   [figure(COUNT, 5), figure(COUNT, 5), "±0"],
   [figure(COUNT, 20, "at_least"), figure(COUNT, 10), "about +10 (+100 %)"],
   [figure(COUNT, 20), unknown(COUNT), "unknown"],
-  [figure(LATENCY, 0.986), underTen, "over +976 ms"],
-  [underTen, figure(LATENCY, 0.986), "under −976 ms"],
+  [figure(LATENCY, 0.986), underTen, "about +976 ms"],
+  [underTen, figure(LATENCY, 0.986), "about −976 ms"],
   [underTen, underTen, "–"],
   [figure(LATENCY, 0.986), figure(LATENCY, null), "–"],
 ])("%j after %j is a change of %s", (now, before, want) => expect(plain(changeOf(now, before))).toBe(want));

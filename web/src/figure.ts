@@ -2,7 +2,7 @@
 // Pure functions.
 
 import type { Certainty, Latency } from "./api";
-import { bytes, exact, NONE, rate, ratio, seconds, sig3, span } from "./format";
+import { bytes, countdown, exact, NONE, rate, ratio, seconds, sig3 } from "./format";
 
 export interface Unit {
   /** Follows the name of an exported column. A count and a share have none. */
@@ -17,7 +17,7 @@ export const NUMBER: Unit = { name: "", write: String };
 export const SHARE: Unit = { name: "", write: ratio };
 export const RATE: Unit = { name: "per second", write: rate };
 export const LATENCY: Unit = { name: "seconds", write: seconds };
-export const DURATION: Unit = { name: "seconds", write: (s) => span(s * 1000) };
+export const DURATION: Unit = { name: "seconds", write: (s) => countdown(s * 1000) };
 export const BYTES: Unit = { name: "bytes", write: bytes };
 
 export interface Figure {
@@ -49,6 +49,7 @@ export type Quantile = "p50" | "p95" | "p99";
 /** A quantile of latency. A stock KrakenD has some buckets that are too wide for an exact one. */
 export function latencyOf(latency: Partial<Latency> | null | undefined, name: Quantile): Figure {
   const { min, max } = latency?.[`${name}_range`] ?? {};
+  if (!min && !max) return figure(LATENCY, latency?.[name], latency?.certainty);
   return range(LATENCY, latency?.[name], min || undefined, max || undefined);
 }
 
@@ -76,7 +77,7 @@ function boundsOf(f: Figure, value: number): [number, number] {
   return f.doubt === "range" ? [f.min ?? 0, f.max ?? Infinity] : [value, value];
 }
 
-/** How much a figure has grown. Of ranges, it is what they lie apart at least. */
+/** How much a figure has grown. Of ranges, it is an estimate, and there is none if they overlap. */
 export function changeOf(now: Figure, before: Figure): Figure {
   const unit: Unit = { name: "", write: (n) => signed(n, now.unit) };
   if (now.doubt === "unknown" || before.doubt === "unknown") return unknown(unit);
@@ -90,9 +91,8 @@ export function changeOf(now: Figure, before: Figure): Figure {
   }
   const [nowMin, nowMax] = boundsOf(now, now.value);
   const [beforeMin, beforeMax] = boundsOf(before, before.value);
-  if (nowMin > beforeMax) return range(unit, difference, nowMin - beforeMax, undefined);
-  if (nowMax < beforeMin) return range(unit, difference, undefined, nowMax - beforeMin);
-  return figure(unit, undefined);
+  const liesApart = nowMin > beforeMax || nowMax < beforeMin;
+  return figure(unit, liesApart ? difference : undefined, "about");
 }
 
 function signed(n: number, unit: Unit): string {

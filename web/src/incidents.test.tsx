@@ -62,11 +62,11 @@ const draw = (path: string, me = admin): string =>
 
 describe("during an incident", () => {
   test("the path leads from the gateway to the origin", () => {
-    expect(draw("/incidents/7")).toMatch(/>gateway<.*>orders<.*hop-origin">Redis<.*href="\/traces\/t2\?group=default&amp;w=/);
+    expect(draw("/incidents/7")).toMatch(/>gateway<.*>orders<.*hop-origin">Redis<.*href="\/traces\/t2\?during=/);
     expect(draw("/incidents/7")).not.toContain("<img src=x");
   });
   test.each(["/", "/incidents/7", ENDPOINT, "/backends/b%3A1", "/nodes/n-1"])("%s links to an example request", (path) => {
-    expect(tag(draw(path), "example")).toMatch(/href="\/traces\/t1\?group=default&amp;span=s1&amp;w=\d+m"/);
+    expect(tag(draw(path), "example")).toMatch(/href="\/traces\/t1\?span=s1&amp;during=w%3D\d+m"/);
   });
   test.each([
     [ENDPOINT, "method=GET&amp;route=%2Faccount"], ["/backends/b%3A1", "backend=b%3A1"], ["/nodes/n-1", "node=n-1"],
@@ -199,6 +199,10 @@ describe("one judge", () => {
   test.each(["/", "/nodes", "/backends", "/matrix"])("errors alone leave %s calm", (path) => expect(colored(page(path, fleet([]), NOW, admin, answered(path, traffic(row))))).toBe(false));
   test.each(["/nodes", "/backends", "/matrix"])("%s marks what an incident names", (path) => {
     expect(page(path, fleet([{ ...incident, kind: "slow", severity: "warning" }]), NOW, admin, answered(path, traffic(row)))).toContain("shape-warn");
+  });
+  test.each([["default", true], ["other", false]])("the same endpoint in the group %s is marked: %s", (group, want) => {
+    const path = `/traffic?group=${group}`;
+    expect(page(path, fleet([incident]), NOW, admin, answered(path, traffic({ ...row, group }))).includes("shape-bad")).toBe(want);
   });
   test.each(["/nodes", "/backends", "/endpoints"])("%s follows the incidents of a past window", (path) => expect(draw(`${path}?${PAST}`)).toContain("shape-bad"));
   test.each([ENDPOINT, "/backends/b%3A1"])("%s says who is harmed", (path) => {

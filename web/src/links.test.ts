@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { requestsHref, SAME_TIME, traceHref, trafficHref, within, withSameScope } from "./links";
+import { requestsHref, SAME_TIME, timeOfTrace, traceHref, trafficHref, within, withSameScope } from "./links";
 import { scopeOf, scopeOfGroups } from "./members";
 import { around, fixed, parseRoute } from "./routes";
 import { ALL_SERVICES } from "./search";
@@ -12,9 +12,16 @@ test("a link needs its services and its time", () => {
   expect(trafficHref({ ...scopeOfGroups(["", "eu"]), route: "/a" }, fixed(100, 200))).toBe(
     "/traffic?group=-&group=eu&route=%2Fa&from=100&to=200",
   );
-  expect(traceHref({ trace_id: "a/b", span_id: "1" }, scopeOfGroups(["eu"]), SAME_TIME)).toBe(
-    "/traces/a%2Fb?group=eu&span=1",
-  );
+});
+
+test("a trace keeps the time of its incident apart from the chosen one", () => {
+  const from = parseRoute("/incidents/7?service=shop&w=6h");
+  const href = withSameScope(traceHref({ trace_id: "a/b" }, fixed(100, 200)), from, scopeOf(from.query));
+  const { id, query } = parseRoute(href);
+  expect([id, query.get("service"), query.get("w")]).toEqual(["a/b", "shop", "6h"]);
+  expect(timeOfTrace(query, fixed(1, 11))).toEqual(fixed(100, 200));
+  expect(timeOfTrace(from.query, fixed(1, 11))).toBe(SAME_TIME);
+  expect(timeOfTrace(new URLSearchParams(), fixed(1, 11))).toEqual(fixed(1, 11));
 });
 
 test.each([

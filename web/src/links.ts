@@ -9,6 +9,7 @@ import {
   parseRoute,
   type Route,
   type Window,
+  windowOf,
   withKeys,
   withParams,
   withSameWindow,
@@ -38,21 +39,27 @@ const SELECTING = [
   "events",
 ] as const satisfies Page[];
 
-function hrefOf(path: string, selection: Selection, time: LinkTime): string {
-  return withParams(path, selection, time === SAME_TIME ? undefined : time);
-}
-
 export function viewHref(view: (typeof SELECTING)[number], selection: Selection, time: LinkTime): string {
-  return hrefOf(`/${view}`, selection, time);
+  return withParams(`/${view}`, selection, time === SAME_TIME ? undefined : time);
 }
 
 /** These two take the parameters of GET /v1/traffic and GET /v1/requests. */
 export const trafficHref = (selection: Selection, time: LinkTime): string => viewHref("traffic", selection, time);
 export const requestsHref = (selection: Selection, time: LinkTime): string => viewHref("requests", selection, time);
 
-/** The trace of a request, or a whole one. Its view hands the services and the time on to its own links. */
-export function traceHref(of: { trace_id: string; span_id?: string }, scope: Scope, time: LinkTime): string {
-  return hrefOf(`/traces/${encodeURIComponent(of.trace_id)}`, { ...scope, span: of.span_id ?? "" }, time);
+/**
+ * The trace of a request, or a whole one. Its own links select the service of its request, and the time that is given
+ * here. That stands apart from the chosen time, which its view hands on.
+ */
+export function traceHref(of: { trace_id: string; span_id?: string }, time: LinkTime): string {
+  const during = time === SAME_TIME ? "" : withWindow(new URLSearchParams(), time).slice(1);
+  return withParams(`/traces/${encodeURIComponent(of.trace_id)}`, { span: of.span_id ?? "", during });
+}
+
+/** The time that the link to a trace has given. Without one, it is the chosen time, or else that of the trace. */
+export function timeOfTrace(query: URLSearchParams, own: Window): LinkTime {
+  if (query.has("during")) return windowOf(parseRoute(`/traffic?${query.get("during")}`));
+  return query.has("w") || query.has("from") ? SAME_TIME : own;
 }
 
 const namesServices = (query: URLSearchParams): boolean => Object.keys(scopeOf(query)).length > 0;

@@ -101,7 +101,9 @@ export const repeatedPath = (w: Window, kind: "failovers" | "retries"): Path<Pro
   return atEndPath(w, (length) => `sum by (server_address, server_port) (${counter} - ${counter} offset ${length} >= 0 or ${counter} + 0) > 0`);
 };
 
-export const incidentsPath = (w: Window, scope: Search = {}): Path<IncidentList> => during("/v1/incidents", w, scope);
+export const incidentsPath = (w: Window): Path<IncidentList> => during("/v1/incidents", w);
+/** The history of the view Incidents. Those that last are counted up to now, as their cards are. */
+export const historyPath = (w: Window, scope: Search): Path<IncidentList> => during("/v1/incidents", w, { ...scope, recount: w.kind === "live" ? "true" : "" });
 export const incidentPath = (id: string): Path<IncidentDetail> => `/v1/incidents/${esc(id)}`;
 /** The rollout before an incident that lasts or may return, if the visitor could take it back. */
 export const incidentRolloutPath = (i: Incident | undefined, me: Me | undefined): Path<Rollout> | undefined =>
@@ -313,7 +315,7 @@ export function needs(s: NeedsOf): Need[] {
     case "senders":
       return [each(scoped(sendersPath, scope), FAST), ...(Object.keys(scope).length > 0 ? [once(sendersPath)] : []), ...picker];
     case "incidents":
-      return [{ ...history, path: incidentsPath(w, scope) }, each(scoped(alertsPath, scope), 5000), each(scoped(silencesPath, scope)), ...picker];
+      return [{ ...history, path: historyPath(w, scope), every: w.kind === "live" ? 5000 : history.every }, each(scoped(alertsPath, scope), 5000), each(scoped(silencesPath, scope)), ...picker];
     case "receivers":
       return [each(receiversPath, 5000), each(alertSettingsPath, FAST), ...members];
     case "incident": {
@@ -375,7 +377,7 @@ export function needs(s: NeedsOf): Need[] {
     case "editEndpoint":
       return [each(groupsPath, FAST)]; // the editor reads the revision that is named here
     case "credentials":
-      return [each(revocationsPath(id, query.get("value") ?? ""), FAST), each(apiKeysPath(id))];
+      return [each(revocationsPath(id, query.get("value") ?? ""), FAST), each(apiKeysPath(id), FAST)];
     case "upload":
       return [each(revisionsPath(id)), each(groupsPath)];
     case "diff": {

@@ -6,7 +6,8 @@ import { figure, type Figure, latencyOf, type Quantile, RATE, SHARE } from "../f
 import { NONE, parseTime, plural } from "../format";
 import { byTone, concerns, toneOf, tracedCauseOf } from "../health";
 import { SAME_TIME, trafficHref } from "../links";
-import { type Answer, compared, countsCalls, sameRange } from "../question";
+import { scopeAmong } from "../members";
+import { type Answer, asUnderstood, compared, countsCalls, sameRange } from "../question";
 import type { Search } from "../search";
 import { type Store, useNaming, useStore } from "../store";
 import { narrowed, singles, termsOf } from "../terms";
@@ -85,7 +86,8 @@ export function Breakdown({ store, answer, table, lines }: { store: Store; answe
   const [by = [], noun] = [question.tables[table], countsCalls(question, table) ? "Calls" : "Requests"];
   const href = (filter: Search): string => trafficHref({ ...narrowed(question.filters, filter), compare: question.compare ?? "" }, SAME_TIME);
   const one = singles(question.filters);
-  const tone = (filter: Search | undefined) => filter && !filter.status ? toneOf(incidents, (i) => concerns(i, filter)) : undefined;
+  const scope = scopeAmong(asUnderstood(question, answer).filters);
+  const tone = (filter: Search | undefined) => filter && !filter.status ? toneOf(incidents, (i) => concerns(i, { ...scope, ...filter })) : undefined;
   const isEjected = ({ row }: Line): boolean => {
     const [nodes, node] = [ejections.get(row.backend ?? one.backend ?? ""), row.node ?? one.node];
     return Boolean((row.backend || row.node) && nodes && (!node || nodes.has(node)));
@@ -104,7 +106,7 @@ export function Breakdown({ store, answer, table, lines }: { store: Store; answe
   const columns: Column<Line>[] = [...names, ...figures];
   if (!answer.before) {
     columns.splice(by.length + 1, 0, partColumn(table === 0 ? (answer.course.total?.requests ?? 0) : lines.reduce((sum, l) => sum + l.requests, 0)), MEAN_RATE);
-    columns.push({ key: "why", label: by.includes("reason") ? "Details" : "Main reason", sort: (l) => reasonsWith(l.row.reasons ?? [])[0]?.text, cell: (l) => <Why line={l} href={href} named={by.includes("reason")} all={table === 0 ? answer.course.total : undefined} traced={tracedCauseOf(history, filterOf(l))} /> });
+    columns.push({ key: "why", label: by.includes("reason") ? "Details" : "Main reason", sort: (l) => reasonsWith(l.row.reasons ?? [])[0]?.text, cell: (l) => <Why line={l} href={href} named={by.includes("reason")} all={table === 0 ? answer.course.total : undefined} traced={tracedCauseOf(history, { ...scope, ...filterOf(l) })} /> });
   }
   if (!whole) columns.splice(by.length, 0, requestsTrend(trends, (l: Line) => l.row));
   if ((by.join() === "consumer" && !Object.keys(question.filters).some((key) => /status|reason/.test(key))) || (question.idle && lines.some((l) => l.requests === 0))) columns.push(LAST_REQUEST);

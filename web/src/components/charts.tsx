@@ -15,7 +15,6 @@ import { type Counts, KINDS, nameOfResult, shareOf, type Step } from "../traffic
 import { plain } from "../words";
 import { useMedia, WALL } from "./media";
 import { type Dot, type Line, type Mark, Plot, PLOT_INSET, type PlotProps } from "./plot";
-import { scopeAmong } from "../members";
 
 const BEFORE: Line = { label: "before", stroke: "before", width: 1 };
 const COUNT_LINES: readonly Line[] = [...KINDS.map((kind) => ({ label: nameOfResult(kind), stroke: kind, bar: true })), BEFORE];
@@ -81,7 +80,7 @@ export function Charts({ store, filters, marked = filters, title, noun, choice, 
       latency: [time, ...QUANTILES.map((q) => steps.map((s) => s.latency?.[q] ?? null))],
     };
   }, [steps, before]);
-  const dots = useMemo(() => (exemplars ?? []).map((e) => dotOf(e, filters)), [exemplars]);
+  const dots = useMemo(() => (exemplars ?? []).map(dotOf), [exemplars]);
   const marks = useMarks(store, axis, marked);
   const scale = useMedia(WALL) ? 1.75 : 1;
   const step = steps[hover ?? -1];
@@ -114,8 +113,8 @@ export function Charts({ store, filters, marked = filters, title, noun, choice, 
 }
 
 /** An exemplar as a point that leads to its trace. */
-function dotOf(e: Exemplar, filters: Scope): Dot {
-  return { time: e.time, value: e.value, href: traceHref({ trace_id: e.trace }, scopeAmong(filters), SAME_TIME), failed: e.failed, label: `${e.name}, ${seconds(e.value)} at ${clock(e.time * 1000, true)}${e.failed ? ", failed" : ""}: open its trace` };
+function dotOf(e: Exemplar): Dot {
+  return { time: e.time, value: e.value, href: traceHref({ trace_id: e.trace }, SAME_TIME), failed: e.failed, label: `${e.name}, ${seconds(e.value)} at ${clock(e.time * 1000, true)}${e.failed ? ", failed" : ""}: open its trace` };
 }
 
 export function Chart({ title, legend, above, children }: { title: string; legend: readonly { line: Line; value: string }[]; above?: ComponentChildren; children: ComponentChildren }) {

@@ -80,7 +80,7 @@ function Drawn({ store, answer, lastMinute }: { store: Store; answer: Answer; la
       <Tiles store={store} answer={answer} total={now.total} last={question.window.kind === "live" ? now.steps.findLast((s) => !s.partial) : undefined} before={before?.total} lastMinute={lastMinute} />
       {then && <p class="aside" data-testid="compared">Compared with {between(then.from * 1000, then.to * 1000, Date.now())}{answer.before && lackOf(answer.before.course)}.{course.partial && " This range is only partly stored, so its counts are not compared."}</p>}
       {stopped.length > 0 && <p class="aside">Not among these calls: {stopped.map((r) => `${plural(r.count, "attempt")} (${r.text})`).join(", ")}.</p>}
-      {answer.ranked ? <SeriesCharts {...frame} answer={answer} ranked={answer.ranked} /> : <Charts {...frame} steps={steps} total={now.total} before={before} exemplars={exemplars} />}
+      {answer.ranked ? <SeriesCharts {...frame} answer={answer} ranked={answer.ranked} /> : <Charts {...frame} steps={steps} total={now.total} before={answer.before?.course.partial && !before?.total.requests ? undefined : before} exemplars={exemplars} />}
       {selected && <Differences store={store} question={question} selected={selected} />}
     </>
   );

@@ -3,18 +3,17 @@
 import type { KeptRequest } from "../api";
 import { NONE, parseTime, seconds } from "../format";
 import { type LinkTime, traceHref } from "../links";
-import type { Scope } from "../search";
 import { Time } from "./marks";
 
 /** A request whose trace has expired has no link. */
-export function ExampleRequest({ r, scope, time, now }: { r: KeptRequest; scope: Scope; time: LinkTime; now: number }) {
+export function ExampleRequest({ r, time, now }: { r: KeptRequest; time: LinkTime; now: number }) {
   const name = `${r.method} ${r.path}`;
   return (
     <li>
       <Time at={parseTime(r.time)} now={now} exact />
       <span>
         {r.trace_id ? (
-          <a href={traceHref(r, scope, time)} data-testid="example">
+          <a href={traceHref(r, time)} data-testid="example">
             {name}
           </a>
         ) : (

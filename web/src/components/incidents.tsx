@@ -8,7 +8,7 @@ import { mayReturn, TONES, worstOf } from "../health";
 import { traceHref, trafficHref } from "../links";
 import { scopeOfGroups } from "../members";
 import { type Answer, atMomentOf } from "../question";
-import { examplePath, incidentsPath } from "../resources";
+import { examplePath, historyPath, incidentsPath } from "../resources";
 import { around, incidentHref, type Window, windowLabel } from "../routes";
 import type { Search } from "../search";
 import { managerNow, type Store, useData, useNow, useStore, useWindow } from "../store";
@@ -43,7 +43,13 @@ export function useIncidents(store: Store, ended = false): readonly Incident[] {
 /** The time that the links of an incident show. now is in milliseconds. */
 export const timeOf = ({ since, until }: Incident, now: number): Window => around(Date.parse(since) / 1000, until ? Date.parse(until) / 1000 : undefined, now / 1000);
 
-export const lasted = (i: Incident, now: number): string => write(figure(DURATION, ((parseTime(i.until) ?? now) - (parseTime(i.since) ?? now)) / 1000, i.card?.times));
+/** An incident's times are known to a step of so many seconds. */
+const STEP = 10;
+
+export function lasted(i: Incident, now: number): string {
+  const seconds = ((parseTime(i.until) ?? now) - (parseTime(i.since) ?? now)) / 1000;
+  return write(figure(DURATION, i.card?.times ? Math.max(STEP, STEP * Math.round(seconds / STEP)) : seconds, i.card?.times));
+}
 
 /** What stands before the title. */
 export const ENDINGS: Record<IncidentState, string> = { ongoing: "", ended: "Ended: ", closed: "Closed: " };
@@ -111,7 +117,7 @@ export function Example({ store, incident }: { store: Store; incident: Incident 
   if (!incident.examples && !all) return null;
   return (
     <p class="example">
-      {r && <a href={traceHref(r, scopeOfGroups(incident.groups), timeOf(incident, managerNow(store.state, Date.now())))} data-testid="example">Example: {r.method} {r.path}</a>}
+      {r && <a href={traceHref(r, timeOf(incident, managerNow(store.state, Date.now())))} data-testid="example">Example: {r.method} {r.path}</a>}
       {r?.error && <code class="errortext">{r.error}</code>}
       {all && <CountLink store={store} count={all} label="All affected requests" testid="examples" />}
       <UserLinks store={store} incident={incident} label="All affected users" />
@@ -160,7 +166,7 @@ const ROWS = { few: 10, page: 100 };
 /** The incidents, alerts and summary lines of the window. Those that last come first. */
 export function IncidentHistory({ store, scope, keep = Boolean }: { store: Store; scope?: Search; keep?: (i: Incident) => boolean }) {
   const w = useWindow(store);
-  const got = useData(store, incidentsPath(w, scope));
+  const got = useData(store, scope ? historyPath(w, scope) : incidentsPath(w));
   const [most, setMost] = useState(ROWS.few);
   const all = (got.body?.items ?? []).filter(keep).sort((a, b) => Number(!b.until) - Number(!a.until));
   return (

@@ -4,11 +4,9 @@ import { Fragment } from "preact";
 import type { IncidentOrigin } from "../api";
 import { exact, plural, seconds } from "../format";
 import { type LinkTime, traceHref } from "../links";
-import type { Scope } from "../search";
 
 interface Shared {
   followsDeploy: boolean;
-  scope: Scope;
   time: LinkTime;
 }
 
@@ -35,7 +33,7 @@ function doubtOf(o: IncidentOrigin, followsDeploy: boolean): string {
   return followsDeploy ? "The traces end here. Check first what the deploy has changed in this call." : "The traces end here, so the cause may lie further on.";
 }
 
-function Origin({ o, followsDeploy, scope, time }: Shared & { o: IncidentOrigin }) {
+function Origin({ o, followsDeploy, time }: Shared & { o: IncidentOrigin }) {
   const hops = ["gateway", ...(o.path ?? [])];
   const only = [o.only?.version && `version ${o.only.version}`, o.only?.instance && `instance ${o.only.instance}`].filter(Boolean).join(", ");
   const end = o.doubt ? "hop hop-doubt" : o.waits ? "hop hop-awaited" : "hop hop-origin";
@@ -50,7 +48,7 @@ function Origin({ o, followsDeploy, scope, time }: Shared & { o: IncidentOrigin 
         ))}
         <span>{o.delay ? `${seconds(o.delay)} more than usual` : o.error}</span>
         <span class="aside">{o.traces} of {o.examined} traces</span>
-        {o.trace_id && <a href={traceHref({ trace_id: o.trace_id }, scope, time)}>Open a trace</a>}
+        {o.trace_id && <a href={traceHref({ trace_id: o.trace_id }, time)}>Open a trace</a>}
       </div>
       {o.waits && <p data-testid="waits">{waiting(o)}</p>}
       {o.in_transit && <p>Most of that time passes between its spans and those of its neighbors, so the network may be at fault.</p>}

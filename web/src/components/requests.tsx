@@ -5,7 +5,6 @@ import type { KeptRequest } from "../api";
 import { COUNT, figure, LATENCY, NUMBER } from "../figure";
 import { NONE, parseTime } from "../format";
 import { SAME_TIME, traceHref } from "../links";
-import { scopeOfView } from "../navigate";
 import { withKeys } from "../routes";
 import type { Search } from "../search";
 import { managerNow, type Store, useNodeNames } from "../store";
@@ -19,7 +18,7 @@ import { Table } from "./table";
 
 export function RequestTable({ store, requests, empty }: { store: Store; requests: readonly KeptRequest[]; empty: ComponentChildren }) {
   const [choices, nameOf, now] = [useChoices(store, true), useNodeNames(store), managerNow(store.state, Date.now())];
-  const href = (r: KeptRequest): string => traceHref(r, scopeOfView(store.state), SAME_TIME);
+  const href = (r: KeptRequest): string => traceHref(r, SAME_TIME);
   const filter = (key: keyof Search, value: string | undefined, name = value) =>
     value ? <a href={withKeys(store.state.route.query, { trace_id: "", request_id: "", [key]: value })} title="Add this filter"><bdi>{name}</bdi></a> : NONE;
   const why = (r: KeptRequest) => (r.reason ? (
@@ -55,7 +54,7 @@ function resultOfTrace(t: TraceView): keyof typeof TRACE_TONES {
 }
 
 export function TraceTable({ store, traces, empty }: { store: Store; traces: readonly TraceView[]; empty: string }) {
-  const href = (t: TraceView): string => traceHref({ trace_id: t.id }, scopeOfView(store.state), SAME_TIME);
+  const href = (t: TraceView): string => traceHref({ trace_id: t.id }, SAME_TIME);
   return (
     <div>
       <Scatter points={traces.map((t) => ({ name: t.name, href: href(t), time: t.start / 1000, duration: t.duration / 1e6, kind: resultOfTrace(t) }))} />

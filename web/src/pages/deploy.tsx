@@ -5,7 +5,7 @@ import { dismissDeploy } from "../actions";
 import type { Deploy, DeployEndpoint, DeployFinding, DeploySeen, DeployTraffic } from "../api";
 import { Act, Pending, Progress } from "../components/act";
 import { useChoices } from "../components/choices";
-import type { Column } from "../components/column";
+import { type Column, exportOnly } from "../components/column";
 import { DeployVerdict } from "../components/deploys";
 import { ExampleRequest } from "../components/examplerequest";
 import { Fact, Facts, Gone } from "../components/facts";
@@ -174,7 +174,7 @@ const MEASURES: { label: string; of: (s: Side) => Figure; hidden?: true }[] = [
 
 const secondsBetween = (since = "", until = ""): number => (Date.parse(until) - Date.parse(since)) / 1000;
 
-function columnsOf(seen: DeploySeen): Column<DeployEndpoint>[] {
+function columnsOf(d: Deploy, seen: DeploySeen): Column<DeployEndpoint>[] {
   const seconds = {
     before: seen.before_seconds ?? secondsBetween(seen.before_since, seen.before_until),
     after: seen.after_seconds ?? secondsBetween(seen.after_since, seen.after_until),
@@ -188,7 +188,19 @@ function columnsOf(seen: DeploySeen): Column<DeployEndpoint>[] {
       ...(side === "before" && { dress: (text: string) => <span class="aside">{text}</span> }),
     })),
   );
-  return [{ key: "endpoint", label: "Endpoint", sort: (e) => e.endpoint, cell: (e) => e.endpoint }, ...figures];
+  const about = {
+    Service: d.display_name ?? d.service,
+    Change: changeOf(d),
+    "Start of before": seen.before_since,
+    "End of before": seen.before_until,
+    "Start of after": seen.after_since,
+    "End of after": seen.after_until,
+  };
+  return [
+    { key: "endpoint", label: "Endpoint", sort: (e) => e.endpoint, cell: (e) => e.endpoint },
+    ...figures,
+    ...Object.entries(about).map(([label, text]) => exportOnly<DeployEndpoint>(label, label, () => text ?? "")),
+  ];
 }
 
 function Endpoints({ store, d, seen, now }: Props & { seen: DeploySeen }) {
@@ -205,7 +217,7 @@ function Endpoints({ store, d, seen, now }: Props & { seen: DeploySeen }) {
       <Table
         {...useChoices(store, false)}
         caption="Endpoints before and after"
-        columns={columnsOf(seen)}
+        columns={columnsOf(d, seen)}
         rows={seen.endpoints ?? []}
         id={(e) => e.endpoint}
         testid={(e) => `endpoint-row-${e.endpoint}`}
@@ -235,13 +247,7 @@ function Examples({ store, d, now }: Props) {
         <Pending what="The requests" state={got.state} problem={got.problem} has={got.body !== undefined}>
           <ol class={requests.length > 0 ? "panel part timed" : "panel part"}>
             {requests.map((r) => (
-              <ExampleRequest
-                key={r.time + r.span_id}
-                r={r}
-                scope={scopeOfGroups([d.group])}
-                time={judgedWindow(d)}
-                now={now}
-              />
+              <ExampleRequest key={r.time + r.span_id} r={r} time={judgedWindow(d)} now={now} />
             ))}
             {requests.length === 0 && (
               <li class="aside">None is stored. The gateways sent no trace of one, or it has expired.</li>

@@ -81,7 +81,7 @@ function Report({ store, incident, now }: { store: Store; incident: IncidentDeta
       </section>
       <Respond store={store} i={i} now={now} />
       {i.warnings?.map((w) => <p key={w} class="problem">{w}</p>)}
-      {i.origins && <Origins origins={i.origins} scope={scope} time={time} followsDeploy={deploy !== undefined && deploy.result !== "pass"} />}
+      {i.origins && <Origins origins={i.origins} time={time} followsDeploy={deploy !== undefined && deploy.result !== "pass"} />}
       {i.episodes && i.episodes.length > 1 && (
         <Part title="Episodes" timed>{i.episodes.map((e) => <Episode key={e.since + e.cause} store={store} e={e} about={about} now={now} />)}</Part>
       )}
@@ -104,7 +104,7 @@ function Report({ store, incident, now }: { store: Store; incident: IncidentDeta
       </div>
       {i.example_requests && (
         <Part title="Example requests" timed more={card?.harm?.all && <CountLink store={store} count={card.harm.all} label="All affected requests" />}>
-          {i.example_requests.map((r) => <ExampleRequest key={r.time + r.span_id} r={r} scope={scope} time={time} now={now} />)}
+          {i.example_requests.map((r) => <ExampleRequest key={r.time + r.span_id} r={r} time={time} now={now} />)}
         </Part>
       )}
       {i.changes && <Part title="Changes before it" timed><Entries entries={i.changes} now={now} /></Part>}

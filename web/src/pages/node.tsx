@@ -93,7 +93,7 @@ function NodeActions({ store, n }: { store: Store; n: Node }) {
   const me = useStore(store, (s) => s.me);
   const nodes = useStore(store, (s) => s.overview?.nodes) ?? [];
   const events = useStore(store, (s) => s.events);
-  const seenAt = useStore(store, (s) => parseTime(s.overview?.time)) ?? 0;
+  const received = useStore(store, (s) => s.received);
   if (!may(me, "operator", "", n.group)) return null;
   const name = n.name || n.id;
   const others = nodes.filter((x) => x.managed && x.id !== n.id && x.group === n.group && phaseOf(x) === "alive").length;
@@ -133,12 +133,15 @@ function NodeActions({ store, n }: { store: Store; n: Node }) {
           </>
         )}
       </More>
-      <Progress store={store} of={drainNode(n.id).key} done={(d) => drainWords(n, seenAt > managerNow(store.state, d.at))} />
+      <Progress store={store} of={drainNode(n.id).key} done={(d) => drainWords(n, received > d.at + OVERVIEW_AGE_MS)} />
       <Progress store={store} of={restartNode(n.id).key} done={(d) => restartWords(events, n.id, name, d.at)} />
       <Progress store={store} of={forgetNode(n.id).key} />
     </div>
   );
 }
+
+/** The stream sends an overview that was made at most so long before. */
+const OVERVIEW_AGE_MS = 2500;
 
 /** How an order to drain or undrain goes. isSeenSince says that the node is as it was seen after the order. */
 export function drainWords(n: Node, isSeenSince: boolean): string {

@@ -3,7 +3,7 @@
 import { Incomplete } from "../components/gaps";
 import { NodesTable } from "../components/fleet";
 import { phaseOf } from "../components/marks";
-import { NamePicker } from "../components/names";
+import { NamePicker, useChosenGroups } from "../components/names";
 import { WindowPicker } from "../components/window";
 import { exact } from "../format";
 import { trafficPath } from "../question";
@@ -14,7 +14,8 @@ export function NodesPage({ store }: { store: Store }) {
   const overview = useStore(store, (s) => s.overview);
   const w = useWindow(store);
   const [traffic, steps] = [useData(store, trafficPath(w, { by: "node" })), useData(store, sparklinesPath(w))];
-  const all = (overview?.nodes ?? []).map((n) => phaseOf(n).replaceAll("_", " "));
+  const isChosen = useChosenGroups(store);
+  const all = (overview?.nodes ?? []).filter((n) => isChosen([n.group])).map((n) => phaseOf(n).replaceAll("_", " "));
   const states = [...new Set(all)].map((state) => `${exact(all.filter((s) => s === state).length)} ${state}`);
   return (
     <section aria-labelledby="title">

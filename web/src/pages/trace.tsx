@@ -8,7 +8,7 @@ import { Pending } from "../components/act";
 import { Fact, Facts } from "../components/facts";
 import { Shape, Time } from "../components/marks";
 import { exact, plural, seconds } from "../format";
-import { type LinkTime, requestsHref, SAME_TIME, traceHref, trafficHref } from "../links";
+import { type LinkTime, timeOfTrace, requestsHref, SAME_TIME, traceHref, trafficHref } from "../links";
 import { scopeOf, scopeOfGroups } from "../members";
 import { navigate } from "../navigate";
 import { tracePath, traceRequestsPath } from "../resources";
@@ -37,8 +37,7 @@ export function TracePage({ store, id }: { store: Store; id: string }) {
   const node = nodes.find((n) => n.id === instance);
   const request = requests.find((r) => r.span_id === chosen) ?? requests.find((r) => r.reason) ?? requests[0];
   const scope = request ? scopeOfGroups([request.group]) : scopeOf(query);
-  // Without a chosen time, the links show that of the trace.
-  const time = query.has("w") || query.has("from") ? SAME_TIME : around(view.start / 1e6, (view.start + view.duration) / 1e6, now / 1000);
+  const time = timeOfTrace(query, around(view.start / 1e6, (view.start + view.duration) / 1e6, now / 1000));
   // Only the calls of gateways are in the traffic.
   const ofGateway = view.rows.some((r) => r.service === row?.service && requests.some((q) => q.span_id === r.span.spanID));
   return (
@@ -66,7 +65,7 @@ export function TracePage({ store, id }: { store: Store; id: string }) {
             <h2 id="span-title">{row.span.operationName}</h2>
             <p class="aside">{row.service}{row.calls && <> calls {ofGateway ? <a href={trafficHref({ ...scope, backend: row.calls }, time)}>{row.calls}</a> : row.calls}</>} · {seconds(row.span.duration / 1e6)}{row.span.startTime > view.start && `, starting after ${seconds((row.span.startTime - view.start) / 1e6)}`}</p>
             {(row.span.warnings ?? []).map((w) => <p key={w} class="note">{w}</p>)}
-            <Links span={row.span} view={view} scope={scopeOf(query)} />
+            <Links span={row.span} view={view} time={time} />
             <Tags name="Attributes" tags={row.span.tags} />
             {(row.span.logs ?? []).map((l, i) => <Tags key={i} name={`Event at ${seconds((l.timestamp - view.start) / 1e6)}`} tags={l.fields} />)}
             {node && <p>On gateway <a href={nodeHref(node.id)}>{node.name || node.id}</a></p>}
@@ -122,7 +121,7 @@ function RequestOutcome({ r, leads, scope, time }: { r: KeptRequest; leads: bool
 }
 
 /** The spans that a span links to, such as the producers of the messages that it handles. */
-function Links({ span, view, scope }: { span: JaegerSpan; view: TraceView; scope: Scope }) {
+function Links({ span, view, time }: { span: JaegerSpan; view: TraceView; time: LinkTime }) {
   const links = (span.references ?? []).filter((l) => l.refType !== "CHILD_OF" || l.traceID !== view.id);
   if (links.length === 0) return null;
   const nameOf = (id: string): string => view.rows.find((r) => r.span.spanID === id)?.span.operationName ?? `Span ${id}`;
@@ -130,7 +129,7 @@ function Links({ span, view, scope }: { span: JaegerSpan; view: TraceView; scope
     <>
       <h3>Links</h3>
       {links.map((l, i) => (
-        <p key={i}><a href={traceHref({ trace_id: l.traceID, span_id: l.spanID }, scope, SAME_TIME)}>{l.traceID === view.id ? `${nameOf(l.spanID)} in this trace` : `Trace ${l.traceID}`}</a></p>
+        <p key={i}><a href={traceHref({ trace_id: l.traceID, span_id: l.spanID }, time)}>{l.traceID === view.id ? `${nameOf(l.spanID)} in this trace` : `Trace ${l.traceID}`}</a></p>
       ))}
     </>
   );
