@@ -12,6 +12,9 @@ import (
 // A stock KrakenD sends no final export, so the requests after its last one are lost whenever it stops. An
 // agent waits for a further export before it stops the one that it supervises.
 
+// shortestRestart is the least time in milliseconds from the last request of a process to the start of the next.
+const shortestRestart = 50
+
 func (p *process) losesLastRequests() bool { return p.isKrakenD() && p.isGatewayWithoutSpool() }
 
 func (p *process) expectedInterval() int64 { return p.ExpectedWithin() * 2 / 3 }
@@ -26,7 +29,7 @@ func (w *Writer) noteStop() {
 		l.to = w.Start
 	}
 	// A KrakenD that restarts right after an export has sent that by chance, and may have served more.
-	hasRestarted := p.losesLastRequests() && !w.hasDeltas() && l.to > l.from
+	hasRestarted := p.losesLastRequests() && !w.hasDeltas() && l.to-l.from >= shortestRestart
 	hadFinalExport := l.to-l.from < increases.ExportSkew && !hasRestarted
 	switch {
 	case l.from == 0, hadFinalExport, !p.isGatewayWithoutSpool():
