@@ -89,6 +89,17 @@ func kindOfView(address string) string {
 	return strings.Join([]string{u.Path, query.Get("by"), query.Get("show")}, " ")
 }
 
+// withWholeScene gives a view that ends now an hour. The scene would leave a shorter range while the test runs.
+func withWholeScene(address string) string {
+	u := must(url.Parse(address))
+	query := u.Query()
+	if !query.Has("from") {
+		query.Set("w", "1h")
+	}
+	u.RawQuery = query.Encode()
+	return u.String()
+}
+
 // crawl returns one address of each kind of view that links lead to from some others.
 func (p *tab) crawl(starts ...string) (views, withTables []string) {
 	p.t.Helper()
@@ -97,7 +108,7 @@ func (p *tab) crawl(starts ...string) (views, withTables []string) {
 		for _, address := range addresses {
 			if kind := kindOfView(address); !seen[kind] {
 				seen[kind] = true
-				views = append(views, address)
+				views = append(views, withWholeScene(address))
 			}
 		}
 	}
