@@ -108,6 +108,9 @@ type Incident struct {
 	// UserAgent is a product in the User-Agent header, such as Shop/5.2, if the affected requests
 	// share it and the others do not.
 	UserAgent string `json:"user_agent,omitempty"`
+	// Program is what they share as a value of RequestQuery.Program. It is UserAgent, unless only a platform tells
+	// them from the others, as in "Shop (Android)". UserAgent is then empty.
+	Program string `json:"program,omitempty"`
 	// Endpoints lists up to 20 of EndpointCount affected endpoints, the worst first.
 	Endpoints     []IncidentEndpoint `json:"endpoints,omitempty"`
 	EndpointCount int                `json:"endpoint_count,omitempty"`

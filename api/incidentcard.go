@@ -26,6 +26,18 @@ type IncidentCard struct {
 	Findings []Phrase `json:"findings,omitempty"`
 	// Harm is that of all its episodes.
 	Harm IncidentHarm `json:"harm,omitzero"`
+	// Programs is set for an incident of the traffic whose requests can be traced.
+	Programs *ProgramCheck `json:"programs,omitempty"`
+}
+
+// ProgramCheck is the way to see how client programs fare at the endpoints of an incident: since its end, or in
+// the last minutes while it lasts.
+type ProgramCheck struct {
+	// Question is what it answers, such as "Is Shop (Android) well again?".
+	Question string `json:"question"`
+	// Link is the path on the page, and Command the same for a shell.
+	Link    string `json:"link"`
+	Command string `json:"command"`
 }
 
 // IncidentHarm says what an incident has done to requests and clients.

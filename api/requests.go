@@ -54,6 +54,9 @@ type RequestQuery struct {
 	Incident string
 	Harm     HarmKind
 	Episode  int
+	// Program selects by the User-Agent header: a program, its version, its platform or several of them, such as
+	// Parcel, Parcel/5.1, Android or "Parcel/5.1 (Android)".
+	Program string
 }
 
 // RequestList answers GET /v1/requests.
@@ -106,6 +109,10 @@ type KeptRequest struct {
 	Backend binnacle.BackendID `json:"backend,omitempty"`
 	// BackendStatus is the status of that backend's response, if the client has got another.
 	BackendStatus int `json:"backend_status,omitempty"`
+	// Program is what UserAgent tells of the client's program, version and platform, such as "Parcel/5.1 (Android)".
+	Program string `json:"program,omitempty"`
+	// HasParent says that it continues a trace of its caller, who has then decided whether it is sampled.
+	HasParent bool `json:"has_parent,omitempty"`
 }
 
 // RequestSummary answers GET /v1/requests/summary. It covers only the requests in the trace store.
@@ -171,7 +178,7 @@ func searchRequests[T filtered](ctx context.Context, c *Client, path string, q R
 	params := map[string]string{
 		"trace_id": q.TraceID, "request_id": q.RequestID, "client": q.Client, "path": q.Path,
 		"kind": q.Kind, "result": q.Result, "call_result": q.CallResult,
-		"incident": q.Incident, "harm": string(q.Harm),
+		"incident": q.Incident, "harm": string(q.Harm), "program": q.Program,
 	}
 	if q.Episode != 0 {
 		params["episode"] = strconv.Itoa(q.Episode)
