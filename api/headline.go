@@ -53,6 +53,8 @@ type ServiceHeadline struct {
 	SilencedUntil time.Time `json:"silenced_until,omitzero"`
 	// SpentBudgets has the names of its objectives that are missed. They fire no alert.
 	SpentBudgets []string `json:"spent_budgets,omitempty"`
+	// Marks counts its marks of vital and optional endpoints.
+	Marks int `json:"marks,omitempty"`
 }
 
 // ServiceState says in a word how a service is doing.

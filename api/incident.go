@@ -94,6 +94,8 @@ type Incident struct {
 	Relapsed time.Time `json:"relapsed,omitzero"`
 	// CriticalBecause names the objective whose burn has made it critical while it lasts. Summary tells it too.
 	CriticalBecause string `json:"critical_because,omitempty"`
+	// Marked is set if a mark has set its severity. Summary tells it too.
+	Marked MarkEffect `json:"marked,omitzero"`
 	// Acknowledged is set while an acknowledgement holds. SilencedBy has the ids of the silences that match it now.
 	Acknowledged *Acknowledgement `json:"acknowledged,omitempty"`
 	SilencedBy   []string         `json:"silenced_by,omitempty"`
@@ -150,6 +152,7 @@ type IncidentEpisode struct {
 	Reason   string       `json:"reason,omitempty"`
 	Rollout  string       `json:"rollout,omitempty"`
 	Ending   string       `json:"ending,omitempty"`
+	Marked   MarkEffect   `json:"marked,omitzero"`
 
 	// Groups is set only if the gateways of several groups have fallen silent together. Each group then has an episode.
 	Groups []binnacle.Group `json:"groups,omitempty"`
