@@ -37,7 +37,7 @@ type Backend struct {
 	Address  string             `json:"address"`
 	Port     int                `json:"port,omitempty"`
 	Activity *Activity          `json:"activity"`
-	// Service is the name of the service at this address, if traces tell it.
+	// Service is the name of the service at this address, if the team or traces tell it.
 	Service string `json:"service,omitempty"`
 	// Callers counts the nodes that called it in the window.
 	Callers int `json:"callers"`

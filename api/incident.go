@@ -103,6 +103,10 @@ type Incident struct {
 	// Groups and Backends list what is affected or to blame.
 	Groups   []binnacle.Group     `json:"groups,omitempty"`
 	Backends []binnacle.BackendID `json:"backends,omitempty"`
+	// BackendNames has the names of the services at Backends, if each has one.
+	BackendNames []string `json:"backend_names,omitempty"`
+	// BackendAddress is the host and the port that spans blame, if a stock KrakenD counts several ports as its one backend.
+	BackendAddress binnacle.BackendID `json:"backend_address,omitempty"`
 	// Nodes is set if only some nodes of the group are affected.
 	Nodes []binnacle.NodeID `json:"nodes,omitempty"`
 	// Revision is set if only the requests of one revision are affected.
@@ -163,6 +167,8 @@ type IncidentEpisode struct {
 	Endpoints     []IncidentEndpoint   `json:"endpoints,omitempty"`
 	EndpointCount int                  `json:"endpoint_count,omitempty"`
 	Counts        HarmCounts           `json:"counts,omitempty"`
+	// BackendAddress is the port of its one backend that spans blame, with the host.
+	BackendAddress binnacle.BackendID `json:"backend_address,omitempty"`
 	// Failed counts the requests that were not served in full, and Slow those that were served late.
 	// Missing estimates those that did not arrive.
 	Failed  uint64 `json:"failed"`

@@ -2,7 +2,7 @@ package api
 
 // QueryNotice says that a query may not select what its author meant.
 type QueryNotice struct {
-	// Kind is interpreted, unknown_value, unknown_parameter, traced_only or shared_group.
+	// Kind is interpreted, unknown_value, unknown_parameter, traced_only, shared_group or merged_ports.
 	Kind string `json:"kind"`
 	// Parameter is the name of the parameter, such as not_route.
 	Parameter string `json:"parameter"`
@@ -27,4 +27,6 @@ const (
 	NoticeTracedOnly = "traced_only"
 	// NoticeSharedGroup means that a service or an environment cannot be counted apart from another one in its group.
 	NoticeSharedGroup = "shared_group"
+	// NoticeMergedPorts means that a stock KrakenD counts a selected port of a host together with its other ports.
+	NoticeMergedPorts = "merged_ports"
 )

@@ -107,6 +107,8 @@ type KeptRequest struct {
 	// Error is the text of the error, and Backend the backend that is to blame.
 	Error   string             `json:"error,omitempty"`
 	Backend binnacle.BackendID `json:"backend,omitempty"`
+	// BackendAddress is Backend with the port of the call, if a stock KrakenD's counts lack that.
+	BackendAddress binnacle.BackendID `json:"backend_address,omitempty"`
 	// BackendStatus is the status of that backend's response, if the client has got another.
 	BackendStatus int `json:"backend_status,omitempty"`
 	// Program is what UserAgent tells of the client's program, version and platform, such as "Parcel/5.1 (Android)".

@@ -12,7 +12,7 @@ import (
 
 // TrafficQuery holds the parameters of GET /v1/traffic. Empty fields select everything.
 type TrafficQuery struct {
-	// By is cluster (the default), or a list of service, group, node, revision, endpoint, backend, status,
+	// By is cluster (the default), or a list of service, group, node, revision, endpoint, backend, backend_name, status,
 	// reason and consumer, separated by commas.
 	By ActivityBy
 	// Since and Until bound the range. Until defaults to now, and Since to five minutes
@@ -22,7 +22,7 @@ type TrafficQuery struct {
 	Last  time.Duration
 	Group binnacle.Group
 	Node  binnacle.NodeID
-	// Backend selects the calls to one backend, in place of the requests of clients.
+	// Backend selects the calls to one host, or to all hosts of a name, in place of the requests of clients.
 	Backend binnacle.BackendID
 	// Method and Route select endpoints. Route is a template such as /users/{id}. With By
 	// backend, Route selects the calls that this route made.
@@ -109,8 +109,10 @@ type TrafficRow struct {
 	Status   int               `json:"status,omitempty"`
 	Reason   string            `json:"reason,omitempty"`
 	Consumer string            `json:"consumer,omitempty"`
-	// Service is the name of the service at Backend, if recent traces tell it.
+	// Service is the name of the service at Backend, if the team or traces tell it.
 	Service string `json:"service,omitempty"`
+	// Hosts is set in a row by backend_name that sums up several. Backend is then their name.
+	Hosts []binnacle.BackendID `json:"hosts,omitempty"`
 	// Time is the start of the row's step.
 	Time time.Time `json:"time,omitzero"`
 	// Rest marks the sum of all keys that are not among the top. Such a row has no key.
