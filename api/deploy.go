@@ -55,6 +55,9 @@ type Deploy struct {
 	DisplayName string `json:"display_name,omitempty"`
 	// Aftermath is set if it has failed, unless for a crash loop. It never changes the verdict.
 	Aftermath *DeployAftermath `json:"aftermath,omitempty"`
+	// OfBackend is set if a backend was deployed, and not the gateways. Service is then the backend, and it never
+	// has a verdict. A list has such deploys only on request.
+	OfBackend *BackendDeploy `json:"of_backend,omitempty"`
 }
 
 // AftermathState says whether a failed deploy still needs attention, or why not.
@@ -163,7 +166,10 @@ func (f DeployFinding) Impact() string {
 
 // Deploys calls GET /v1/deploys. A zero time does not bound the range.
 func (c *Client) Deploys(ctx context.Context, since, until time.Time) ([]Deploy, error) {
-	q := url.Values{}
+	return c.deploys(ctx, since, until, url.Values{})
+}
+
+func (c *Client) deploys(ctx context.Context, since, until time.Time, q url.Values) ([]Deploy, error) {
 	for name, t := range map[string]time.Time{"since": since, "until": until} {
 		if !t.IsZero() {
 			q.Set(name, t.UTC().Format(time.RFC3339Nano))
