@@ -122,6 +122,8 @@ type Incident struct {
 	EndpointCount int                `json:"endpoint_count,omitempty"`
 	// Rollout is the id of the rollout that Change names.
 	Rollout string `json:"rollout,omitempty"`
+	// BackendDeploy is the id of the deploy of a backend that Change ends with. It coincides in time, and need not be the cause.
+	BackendDeploy uint64 `json:"backend_deploy,omitempty"`
 	// Objectives lists those whose budgets it has burned fast.
 	Objectives []ObjectiveID `json:"objectives,omitempty"`
 	// Alert is the name of the rule, for IncidentAlert.
@@ -183,6 +185,8 @@ type IncidentEpisode struct {
 	Announced time.Time `json:"announced,omitzero"`
 	// Title is set for the one episode that an incident with several has its sentence from.
 	Title string `json:"title,omitempty"`
+
+	BackendDeploy uint64 `json:"backend_deploy,omitempty"`
 }
 
 // Sentence writes Summary and Change as one text; moment writes times.
