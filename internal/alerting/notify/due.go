@@ -92,6 +92,7 @@ func (r *receiver) due() (due []notice, soon bool) {
 		e := r.queue[key]
 		if e != nil && found.isReplaced && e.open() {
 			e.Ended, e.isReplaced = cmp.Or(e.Ended, found.Ended), true
+			e.Next = cmp.Or(e.Next, found.Next)
 		}
 		if e == nil || e.resolved() != found.resolved() || e.Severity() != found.Severity() {
 			continue // the update that changed it has asked for another round
@@ -152,6 +153,9 @@ func (r *receiver) lookUp(e *entry) {
 	if e.open() && alerting.IncidentOf(a) != "" && e.Incident.ID != "" && whole.ID != e.Incident.ID && r.opts.Story != nil {
 		ended := *e
 		ended.Ended, ended.isReplaced = time.Now(), true
+		if !e.resolved() { // The alert that fires is of the other incident, and is owed from now on.
+			ended.Next = new(e.Alert)
+		}
 		if told := r.storyOf(a, &ended); !told.Until.IsZero() && whole.Since.After(told.Until) {
 			*e, whole = ended, told
 		}

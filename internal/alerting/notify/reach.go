@@ -80,11 +80,7 @@ func (r *receiver) mayBeBehind() bool {
 func (r *receiver) standing(ro role, now time.Time) standing {
 	s := standing{owed: map[subject]entry{}, taken: map[subject]bool{}}
 	for _, e := range r.merged().entries {
-		fires := !e.resolved()
 		r.lookUp(e)
-		if fires && e.isReplaced { // The queue learns that only at the next attempt.
-			e.Next = new(e.Alert)
-		}
 		s.add(r, ro, e, now)
 		if e.resolved() && e.Next != nil { // The next conversation waits for the end of this one.
 			next := &entry{Alert: *e.Next, Failed: e.Failed}
