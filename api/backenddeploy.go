@@ -31,7 +31,8 @@ type BackendDeploy struct {
 	Link string `json:"link,omitempty"`
 	// Hosts has the addresses at which the gateways call it. A service behind another backend has none.
 	Hosts []binnacle.BackendID `json:"hosts,omitempty"`
-	// Endpoints lists up to 50 whose requests reach it, such as "GET /users/{id}". MoreEndpoints counts the others.
+	// Endpoints lists up to 50 whose requests reach it, such as "GET /users/{id}". One without a method stands for all.
+	// MoreEndpoints counts the others.
 	Endpoints     []string `json:"endpoints,omitempty"`
 	MoreEndpoints int      `json:"more_endpoints,omitempty"`
 	// Traffic compares the times before and after it. The data of its event lacks it.
