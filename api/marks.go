@@ -104,19 +104,6 @@ type MarkEffect struct {
 	Lowered bool `json:"lowered,omitempty"`
 }
 
-// Sentence says what the mark has done, or is "" for the zero value.
-func (e MarkEffect) Sentence() string {
-	switch {
-	case e.Level == "":
-		return ""
-	case e.Lowered:
-		return "Its severity was lowered to a warning because " + e.Because + "."
-	case e.Level == MarkOptional:
-		return "Its severity is only a warning because " + e.Because + "."
-	}
-	return "Its severity is critical because " + e.Because + "."
-}
-
 // Marks calls GET /v1/marks. Empty names choose all.
 func (c *Client) Marks(ctx context.Context, service, environment string, group binnacle.Group) ([]Mark, error) {
 	params := map[string]string{"service": service, "environment": environment, "group": string(group)}
