@@ -104,11 +104,8 @@ type MarkEffect struct {
 	Lowered bool `json:"lowered,omitempty"`
 }
 
-// Marks calls GET /v1/marks. Empty names choose all.
-func (c *Client) Marks(ctx context.Context, service, environment string, group binnacle.Group) ([]Mark, error) {
-	params := map[string]string{"service": service, "environment": environment, "group": string(group)}
-	return items[Mark](ctx, c, "/v1/marks?"+rangeQuery(time.Time{}, time.Time{}, params))
-}
+// Marks calls GET /v1/marks.
+func (c *Client) Marks(ctx context.Context) ([]Mark, error) { return items[Mark](ctx, c, "/v1/marks") }
 
 // TryMark calls GET /v1/marks/trial.
 func (c *Client) TryMark(ctx context.Context, s MarkSetting) (MarkTrial, error) {
