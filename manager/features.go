@@ -16,7 +16,7 @@ import (
 // feature is one more row. All parts of the manager are open when this is called.
 func (m *Manager) features() []feature.Feature {
 	return []feature.Feature{
-		(&backendnames.Learner{Traces: m.scanner(), Backends: m.activity.Backends, Publish: m.senders.NameBackends, Log: m.log}).Feature(),
+		(&backendnames.Learner{Names: m.pipeline.BackendNames, Traces: m.scanner(), Activity: m.activity, Log: m.log}).Feature(),
 		m.clockFeature(),
 		m.clearText.Feature(),
 		consumers.API{Consumers: m.consumers, Store: m.store, Resolve: m.operatorAPI.ResolveFilters, Log: m.log}.Feature(),

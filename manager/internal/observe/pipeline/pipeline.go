@@ -32,6 +32,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 	"github.com/binnacle-project/binnacle/internal/telemetry/traces"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/intake"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
@@ -102,6 +103,8 @@ type Pipeline struct {
 	Metrics  *metrics.Store
 	Traces   *traces.Store
 	Activity *activity.Aggregator
+	// BackendNames says which services answer at the hosts that the counts have.
+	BackendNames *backendnames.Store
 
 	o          Options
 	opened     time.Time
@@ -136,6 +139,10 @@ func Open(ctx context.Context, o Options) (_ *Pipeline, err error) {
 	if err != nil {
 		return nil, err
 	}
+	if p.BackendNames, err = backendnames.Open(ctx, o.State, o.Log); err != nil {
+		return nil, err
+	}
+	p.Senders.NameBackends(p.BackendNames.NameOf)
 	var remote Remote
 	if o.OpenRemote != nil {
 		if remote, err = o.OpenRemote(p); err != nil {
@@ -236,6 +243,7 @@ func (p *Pipeline) Features() []feature.Feature {
 		{Name: "trace store", Run: p.Traces.Run},
 		{Name: "replication and activity", Run: p.o.Replication.Run},
 		{Name: "intake", Run: p.Intake.Run, Attention: p.Attention},
+		{Name: "stored names of backends", Run: p.BackendNames.Run},
 		senders.API{Senders: p.Senders}.Feature(),
 	}
 }

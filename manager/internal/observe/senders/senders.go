@@ -57,7 +57,7 @@ type Service struct {
 	retiring       sync.Mutex                 // orders changes of expected
 	expected       *mirror.Map[source]        // by source.key
 	storedServices *mirror.Map[storedService] // by gatewayService.key
-	backends       atomic.Pointer[map[binnacle.BackendID]string]
+	backends       atomic.Pointer[func(binnacle.BackendID) string]
 
 	mu            sync.Mutex // guards the rest
 	nodes, others map[senderID]*sender

@@ -1,6 +1,7 @@
 package origin
 
 import (
+	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
@@ -131,10 +132,16 @@ func TestFewTracesNameNothing(t *testing.T) {
 	}
 }
 
-func TestServiceAt(t *testing.T) {
-	for traces, want := range map[string]string{healthy: "orders", ">orders? 0 5": "", healthy + "|>order//s 0 5": ""} {
-		if got, _ := ServiceAt("orders", requestsOf(traces)); got != want {
-			t.Errorf("%s: got %q; want %q", traces, got, want)
+func TestServicesAt(t *testing.T) {
+	for traces, want := range map[string]string{
+		healthy:                                 "map[orders:80:[orders]]",
+		">orders? 0 5":                          "map[orders:80:[]]",
+		">stock 0 5":                            "map[]",
+		healthy + "|>order//s 0 5":              "map[orders:80:[order orders]]",
+		">orders//:81 0 5|>order//s:82 0 5 502": "map[orders:81:[orders] orders:82:[order]]",
+	} {
+		if got := fmt.Sprint(ServicesAt("orders", requestsOf(traces))); got != want {
+			t.Errorf("%s: got %s; want %s", traces, got, want)
 		}
 	}
 }

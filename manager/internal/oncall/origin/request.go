@@ -209,21 +209,6 @@ func (r *Request) FailedOnlyByStatus() bool {
 	return slices.ContainsFunc(r.root.calls, hasErrorStatus) && !slices.ContainsFunc(r.root.calls, failedOtherwise)
 }
 
-// ServiceAt returns the service that answered all calls of the gateway to a backend, or "" if several did.
-func ServiceAt(backend binnacle.BackendID, requests []*Request) (service string, answered bool) {
-	for at, part := range directoryOf(requests) {
-		// The backends of a stock KrakenD have no port.
-		if host, _ := at.address.Split(); at.caller != "" || at.address != backend && host != string(backend) {
-			continue
-		}
-		if answered && part.Service != service {
-			return "", true
-		}
-		service, answered = part.Service, true
-	}
-	return service, answered
-}
-
 // Shows reports whether the request is an example of an origin, and returns the masked text of its error there.
 func (r *Request) Shows(o api.IncidentOrigin) (text string, ok bool) {
 	for v := range visitsOf(r) {

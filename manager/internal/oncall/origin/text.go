@@ -41,7 +41,7 @@ var (
 
 func senderOf(resource pcommon.Map) api.ServicePart {
 	return api.ServicePart{
-		Service:  cmp.Or(name(attrService.Text(resource)), "unknown_service"),
+		Service:  cmp.Or(name(attrService.Text(resource)), unknownService),
 		Version:  name(attrVersion.Text(resource)),
 		Instance: name(attrInstance.Text(resource)),
 	}

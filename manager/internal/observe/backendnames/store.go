@@ -1,0 +1,150 @@
+// Package backendnames knows which service answers at each host of a backend. The team gives names, and a Learner
+// finds them in traces. Both kinds are control state, because a backend that is down sends no spans.
+//
+// Filters, traffic, incidents and silences read the result as a Directory. Counts and labels keep their hosts.
+package backendnames
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"reflect"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/etag"
+	"github.com/binnacle-project/binnacle/internal/storage/mirror"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/manager/httpkit"
+)
+
+const (
+	// teamPrefix begins the keys of the team's names, which end with the name.
+	teamPrefix = "backend-names/"
+	// tracedPrefix begins those of the sightings.
+	tracedPrefix = "traced-backends/"
+	// maxNames bounds the team's names.
+	maxNames = 1000
+)
+
+// given is what the team has said of a name.
+type given struct {
+	// Hosts is in order.
+	Hosts []binnacle.BackendID `json:"hosts"`
+}
+
+// version is empty for a name that the team has not given.
+func (g given) version() string {
+	if len(g.Hosts) == 0 {
+		return ""
+	}
+	return etag.Of(g.Hosts)
+}
+
+// A sighting is what spans have last shown of the calls to an address, from one route or from any.
+type sighting struct {
+	Address binnacle.BackendID `json:"address"`
+	Route   string             `json:"route,omitempty"`
+	// IsMerged says that the calls are counted under the host alone.
+	IsMerged bool `json:"merged,omitempty"`
+	// Services has those that have answered, in order. Two are enough to show that the address has no name.
+	Services []string `json:"services,omitempty"`
+	// Seen is renewed only once in a while.
+	Seen time.Time `json:"seen"`
+}
+
+// A Store holds the names. It is safe for concurrent use, and a nil one has none. Only the leader can change them.
+type Store struct {
+	state  *state.Store
+	team   *mirror.Map[given]
+	traced *mirror.Map[sighting]
+	latest atomic.Pointer[snapshot]
+
+	mu sync.Mutex // orders the changes of team
+}
+
+// A snapshot is a Directory with the values from which it was made.
+type snapshot struct {
+	*Directory
+	given     map[string]given
+	sightings map[string]sighting
+}
+
+// Open reads the control state.
+func Open(ctx context.Context, store *state.Store, log *slog.Logger) (s *Store, err error) {
+	log = log.With("component", "backend names")
+	s = &Store{state: store}
+	if s.team, err = mirror.Open[given](ctx, store, teamPrefix, log); err != nil {
+		return nil, fmt.Errorf("read the names of backends: %w", err)
+	}
+	if s.traced, err = mirror.Open[sighting](ctx, store, tracedPrefix, log); err != nil {
+		return nil, fmt.Errorf("read the traced names of backends: %w", err)
+	}
+	return s, nil
+}
+
+// Run follows the control state until ctx ends.
+func (s *Store) Run(ctx context.Context) error {
+	var wg sync.WaitGroup
+	wg.Go(func() { s.team.Run(ctx) })
+	wg.Go(func() { s.traced.Run(ctx) })
+	wg.Wait()
+	return nil
+}
+
+// Directory returns the present names.
+func (s *Store) Directory() *Directory {
+	if s == nil {
+		return nil
+	}
+	team, sightings := s.team.All(), s.traced.All()
+	last := s.latest.Load()
+	if last == nil || !isSameMap(last.given, team) || !isSameMap(last.sightings, sightings) {
+		last = &snapshot{newDirectory(team, sightings), team, sightings}
+		s.latest.Store(last)
+	}
+	return last.Directory
+}
+
+// isSameMap compares by identity, which is enough because a mirror replaces its map with each change.
+func isSameMap[T any](a, b map[string]T) bool {
+	return reflect.ValueOf(a).UnsafePointer() == reflect.ValueOf(b).UnsafePointer()
+}
+
+// NameOf is that of the present Directory.
+func (s *Store) NameOf(id binnacle.BackendID) string { return s.Directory().NameOf(id) }
+
+// Set gives a name to some hosts, which are in order, in place of those that it had. Without hosts, it removes the
+// name. A host has one name, so it leaves any other. Set returns the former hosts of each name that has changed.
+func (s *Store) Set(ctx context.Context, name string, hosts []binnacle.BackendID) (former map[string][]binnacle.BackendID, _ error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := s.team.All()
+	if _, exists := all[name]; !exists && len(all) >= maxNames {
+		return nil, httpkit.Fail(http.StatusConflict, "%d names are stored, which is the limit: remove one first", maxNames)
+	}
+	former = map[string][]binnacle.BackendID{}
+	changes := map[string]*given{}
+	change := func(name string, next []binnacle.BackendID) {
+		if slices.Equal(next, all[name].Hosts) {
+			return
+		}
+		former[name] = all[name].Hosts
+		changes[name] = nil
+		if len(next) > 0 {
+			changes[name] = &given{Hosts: next}
+		}
+	}
+	isTaken := func(host binnacle.BackendID) bool { return slices.Contains(hosts, host) }
+	for other, g := range all {
+		if other != name {
+			change(other, slices.DeleteFunc(slices.Clone(g.Hosts), isTaken))
+		}
+	}
+	change(name, hosts)
+	return former, s.team.Write(ctx, changes)
+}
