@@ -84,6 +84,7 @@ var listings = []listing{
 	{route: "/v1/objectives", command: "objectives", refusesUnknown: true},
 	{route: "/v1/objectives/period", command: "objectives --month " + time.Now().Format("2006-01"), refusesUnknown: true},
 	{route: "/v1/requests?limit=500", command: "requests --limit 500"},
+	{route: "/v1/requests/programs", command: "requests --by version", isBlank: true},
 	{route: "/v1/requests/summary", command: "requests --summary", isBlank: true},
 	{route: "/v1/rollouts", command: "rollout status", isBlank: true},
 	{route: "/v1/senders", command: "senders"},

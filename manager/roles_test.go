@@ -84,17 +84,18 @@ var oneGroup = map[string]bool{
 
 	"POST /v1/deploys/{id}/dismiss": false, // unless the deploy is of its group
 
-	"GET /v1/groups":           true, // it gets its own
-	"GET /v1/rollouts":         true, // likewise
-	"POST /v1/login-codes":     true,
-	"GET /v1/license/simulate": false,
-	"GET /jaeger/api/":         true, // it gets the spans of its group
-	"GET /api/traces":          true,
-	"GET /v1/requests":         true,
-	"GET /v1/requests/summary": true,
-	"GET /v1/clients":          true, // it gets the clients of its group
-	"GET /v1/consumers":        true, // likewise
-	"GET /v1/consumers/export": true,
+	"GET /v1/groups":            true, // it gets its own
+	"GET /v1/rollouts":          true, // likewise
+	"POST /v1/login-codes":      true,
+	"GET /v1/license/simulate":  false,
+	"GET /jaeger/api/":          true, // it gets the spans of its group
+	"GET /api/traces":           true,
+	"GET /v1/requests":          true,
+	"GET /v1/requests/summary":  true,
+	"GET /v1/requests/programs": true,
+	"GET /v1/clients":           true, // it gets the clients of its group
+	"GET /v1/consumers":         true, // likewise
+	"GET /v1/consumers/export":  true,
 
 	"PUT /v1/senders/declarations/{service}": false, "DELETE /v1/senders/declarations/{service}": false,
 	"PUT /v1/setup/{id}/dismissal": false, "DELETE /v1/setup/{id}/dismissal": false,

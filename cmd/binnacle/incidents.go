@@ -180,6 +180,9 @@ func harm(in *api.Incident) string {
 	if len(in.SilencedBy) > 0 {
 		sentences = append(sentences, "Silenced by "+words.And(in.SilencedBy)+".")
 	}
+	if check := in.Card.Programs; check != nil && in.Program != "" {
+		sentences = append(sentences, check.Question+" Run: "+check.Command)
+	}
 	return strings.TrimSpace(strings.Join(sentences, " "))
 }
 

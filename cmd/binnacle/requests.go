@@ -17,6 +17,7 @@ func newRequests(conn *connection) *cobra.Command {
 	var within rangeFlags
 	var selected filterFlags
 	var summarizes bool
+	var by api.ProgramsBy
 	cmd := &cobra.Command{
 		Use:   "requests",
 		Short: "Find failed, rejected, slow and sampled requests, newest first",
@@ -24,12 +25,15 @@ func newRequests(conn *connection) *cobra.Command {
 limit, and a sample of the others. A request must meet all conditions. binnacle traces show TRACE prints
 its calls to backends. A stock KrakenD records all requests by default.
 
+With --by, it groups them by the programs that their User-Agent headers name. Shares are corrected for sampling, or withheld.
+
 ` + filtersHelp,
 		Example: `  binnacle requests --failed --since 10:20 --until 10:25
   binnacle requests --result client_error,rejected
   binnacle requests --consumer user-17 --since 10:42 --until 10:43
   binnacle requests --summary --route /v1/reports --since 1d
   binnacle requests --incident 12 --harm failed
+  binnacle requests --by version --program Android --since 10m
   binnacle requests --request-id 7f3c9a
   binnacle requests --status 5xx --route '/users/{id}'`,
 		Args: noArgs,
@@ -44,6 +48,9 @@ its calls to backends. A stock KrakenD records all requests by default.
 			}
 			if q.Filters, err = resolveNames(ctx, c, params); err != nil {
 				return err
+			}
+			if by != "" {
+				return conn.showPrograms(ctx, cmd, c, q, by)
 			}
 			if summarizes {
 				return conn.showRequestSummary(ctx, cmd, c, q)
@@ -68,6 +75,7 @@ its calls to backends. A stock KrakenD records all requests by default.
 	f.StringVar(&q.TraceID, "trace-id", "", "only this trace: its `ID`, or the value of a traceresponse header")
 	f.StringVar(&q.RequestID, "request-id", "", "only with this `ID` in X-Request-Id")
 	f.StringVar(&q.Client, "client", "", "only from this IP `ADDRESS`")
+	f.StringVar(&q.Program, "program", "", "only from this client `PROGRAM`, such as Parcel, Parcel/5.1, Android or 'Parcel/5.1 (Android)'")
 	f.StringVar(&q.Path, "path", "", "only for this `PATH`, such as /users/7")
 	f.BoolVar(&q.Failed, "failed", false, "only requests that were not served in full, whatever their result")
 	f.StringVar(&q.Kind, "outcome", "", "only requests with this `OUTCOME`: served, rejected, failed or abandoned; failed includes client errors")
@@ -79,6 +87,8 @@ its calls to backends. A stock KrakenD records all requests by default.
 	f.StringVar((*string)(&q.Harm), "harm", "", "only this `KIND` of an incident's requests, such as failed, incomplete, rejected or slow")
 	f.IntVar(&q.Episode, "episode", 0, "only the episode of an incident with this `NUMBER`, from 1")
 	f.BoolVar(&summarizes, "summary", false, "show who has made the requests and how long they took, instead of listing them")
+	f.StringVar((*string)(&by), "by", "", "group the requests by this `PART` of their user agents: version, program or platform")
+	cmd.MarkFlagsMutuallyExclusive("by", "summary")
 	selected = newFilterFlags(f, "STATUS", "only requests that called this `BACKEND`, or failed because of it")
 	f.IntVar(&q.Limit, "limit", 20, "show at most this `NUMBER`, up to 500")
 	return conn.watchable(cmd)
@@ -89,7 +99,7 @@ func printRequests(w io.Writer, list []api.KeptRequest, names nodeNames) {
 		fmt.Fprintln(w, "No recorded request matches.")
 		return
 	}
-	fmt.Fprintln(w, "TIME\tTRACE\tNODE\tCLIENT\tREQUEST\tSTATUS\tDURATION\tREASON")
+	fmt.Fprintln(w, "TIME\tTRACE\tNODE\tCLIENT\tREQUEST\tSTATUS\tDURATION\tREASON\tPROGRAM")
 	for _, r := range list {
 		text := r.ReasonText
 		if r.Result == string(reason.ClientError) {
@@ -114,7 +124,7 @@ func printRequests(w io.Writer, list []api.KeptRequest, names nodeNames) {
 		} else if r.Consumer != "" {
 			client += " (" + r.Consumer + ")"
 		}
-		printf(w, "%s\t%s\t%s\t%s\t%s %.80s\t%d\t%s\t%s\n", r.Time.Local().Format("01-02 15:04:05.000"), r.TraceID, names.of(r.Node), client,
-			r.Method, r.Path, r.Status, duration(r.Duration), cmp.Or(why, dash))
+		printf(w, "%s\t%s\t%s\t%s\t%s %.80s\t%d\t%s\t%s\t%s\n", r.Time.Local().Format("01-02 15:04:05.000"), r.TraceID, names.of(r.Node), client,
+			r.Method, r.Path, r.Status, duration(r.Duration), cmp.Or(why, dash), cmp.Or(r.Program, dash))
 	}
 }

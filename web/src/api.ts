@@ -67,7 +67,7 @@ export interface Activity {
 }
 
 /** ActivityBy names what an activity listing is keyed by. */
-export type ActivityBy = "cluster" | "group" | "node" | "backend" | "node,backend" | "endpoint" | "revision" | "service";
+export type ActivityBy = "cluster" | "group" | "node" | "backend" | "node,backend" | "endpoint" | "revision" | "backend_name" | "service";
 
 /** ActivityList answers GET /v1/activity. */
 export interface ActivityList {
@@ -334,7 +334,7 @@ export interface Backend {
   address: string;
   port?: number;
   activity: Activity | null;
-  /** `service` is the name of the service at this address, if traces tell it. */
+  /** `service` is the name of the service at this address, if the team or traces tell it. */
   service?: string;
   /** `callers` counts the nodes that called it in the window. */
   callers: number;
@@ -342,6 +342,64 @@ export interface Backend {
   nodes?: ActivityRow[];
   /** `endpoints` are those whose requests called this backend, as far as the telemetry says so. */
   endpoints?: string[];
+}
+
+/** BackendDeploy is a new version of a backend, as the gateways of one service meet it. It gets no verdict. */
+export interface BackendDeploy {
+  /** `id` is that of the event that marks it. The data of that event lacks it. */
+  id?: number;
+  /** `group` is that of the gateways whose requests reach the backend. */
+  group?: string;
+  /** `backend` is its name, or its host if it has none. */
+  backend: string;
+  version: string;
+  previous_version?: string;
+  /** `started` is the time that was recorded, or else that of the first traced request that reached the version. */
+  started: string;
+  /** `earliest` is set if traces have shown it. They are a sample, so it can have begun from this time on. */
+  earliest?: string;
+  /** `detected` is when the manager learned of it. */
+  detected: string;
+  /** `recorded_by` names who has recorded it. It is empty if only traces have shown it. */
+  recorded_by?: string;
+  /** `link` is an http or https URL, such as that of a pipeline's run. */
+  link?: string;
+  /** `hosts` has the addresses at which the gateways call it. A service behind another backend has none. */
+  hosts?: string[];
+  /** `endpoints` lists up to 50 whose requests reach it, such as "GET /users/{id}". One without a method stands for all. `more_endpoints` counts the others. */
+  endpoints?: string[];
+  /** `endpoints` lists up to 50 whose requests reach it, such as "GET /users/{id}". One without a method stands for all. `more_endpoints` counts the others. */
+  more_endpoints?: number;
+  /** `traffic` compares the times before and after it. The data of its event lacks it. */
+  traffic?: BackendDeployTraffic;
+}
+
+/** BackendDeploySide is the traffic from `since` to `until`. */
+export interface BackendDeploySide {
+  since: string;
+  until: string;
+  requests: number;
+  /** `failed` counts server errors and missing responses, and `rejected` the responses with a 4xx status. */
+  failed: number;
+  /** `failed` counts server errors and missing responses, and `rejected` the responses with a 4xx status. */
+  rejected: number;
+  latency?: Latency;
+  /** `certainty` is set unless the counts are exact. */
+  certainty?: Certainty;
+}
+
+/** BackendDeployTraffic is the traffic of up to ten minutes on each side of a backend's deploy. The backend's previous and next deploys shorten those times. */
+export interface BackendDeployTraffic {
+  /** `text` says it in sentences, with what it lacks. */
+  text: string;
+  /** `of` is "calls" for the gateways' calls to the backend. It is "requests" for those of its endpoints, if the gateways do not call it themselves. */
+  of?: string;
+  /** `before` and `after` are missing if their time is not stored, or has not passed yet. */
+  before?: BackendDeploySide;
+  /** `before` and `after` are missing if their time is not stored, or has not passed yet. */
+  after?: BackendDeploySide;
+  /** `final` says that the numbers no longer change. */
+  final?: boolean;
 }
 
 /** A list of Backend objects. */
@@ -917,6 +975,8 @@ export interface Deploy {
   display_name?: string;
   /** `aftermath` is set if it has failed, unless for a crash loop. It never changes the verdict. */
   aftermath?: DeployAftermath;
+  /** `of_backend` is set if a backend was deployed, and not the gateways. `service` is then the backend, and it never has a verdict. A list has such deploys only on request. */
+  of_backend?: BackendDeploy;
 }
 
 /** DeployAftermath is what has become of a failed deploy. */
@@ -1488,6 +1548,8 @@ export interface Incident {
   relapsed?: string;
   /** `critical_because` names the objective whose burn has made it critical while it lasts. `summary` tells it too. */
   critical_because?: string;
+  /** `marked` is set if a mark has set its severity. `summary` tells it too. */
+  marked?: MarkEffect;
   /** `acknowledged` is set while an acknowledgement holds. `silenced_by` has the ids of the silences that match it now. */
   acknowledged?: Acknowledgement;
   /** `acknowledged` is set while an acknowledgement holds. `silenced_by` has the ids of the silences that match it now. */
@@ -1496,18 +1558,26 @@ export interface Incident {
   groups?: string[];
   /** `groups` and `backends` list what is affected or to blame. */
   backends?: string[];
+  /** `backend_names` has the names of the services at `backends`, if each has one. */
+  backend_names?: string[];
+  /** `backend_address` is the host and the port that spans blame, if a stock KrakenD counts several ports as its one backend. */
+  backend_address?: string;
   /** `nodes` is set if only some nodes of the group are affected. */
   nodes?: string[];
   /** `revision` is set if only the requests of one revision are affected. */
   revision?: number;
   /** `user_agent` is a product in the User-Agent header, such as Shop/5.2, if the affected requests share it and the others do not. */
   user_agent?: string;
+  /** `program` is what they share as a value of RequestQuery.Program. It is `user_agent`, unless only a platform tells them from the others, as in "Shop (Android)". `user_agent` is then empty. */
+  program?: string;
   /** `endpoints` lists up to 20 of `endpoint_count` affected endpoints, the worst first. */
   endpoints?: IncidentEndpoint[];
   /** `endpoints` lists up to 20 of `endpoint_count` affected endpoints, the worst first. */
   endpoint_count?: number;
   /** `rollout` is the id of the rollout that `change` names. */
   rollout?: string;
+  /** `backend_deploy` is the id of the deploy of a backend that `change` ends with. It coincides in time, and need not be the cause. */
+  backend_deploy?: number;
   /** `objectives` lists those whose budgets it has burned fast. */
   objectives?: ObjectiveID[];
   /** `alert` is the name of the rule, for "alert". */
@@ -1544,6 +1614,8 @@ export interface IncidentCard {
   findings?: Phrase[];
   /** `harm` is that of all its episodes. */
   harm?: IncidentHarm;
+  /** `programs` is set for an incident of the traffic whose requests can be traced. */
+  programs?: ProgramCheck;
 }
 
 /** IncidentChart is the traffic that an incident concerns, from before its start to after its end. */
@@ -1629,6 +1701,8 @@ export interface IncidentDetail {
   relapsed?: string;
   /** `critical_because` names the objective whose burn has made it critical while it lasts. `summary` tells it too. */
   critical_because?: string;
+  /** `marked` is set if a mark has set its severity. `summary` tells it too. */
+  marked?: MarkEffect;
   /** `acknowledged` is set while an acknowledgement holds. `silenced_by` has the ids of the silences that match it now. */
   acknowledged?: Acknowledgement;
   /** `acknowledged` is set while an acknowledgement holds. `silenced_by` has the ids of the silences that match it now. */
@@ -1637,18 +1711,26 @@ export interface IncidentDetail {
   groups?: string[];
   /** `groups` and `backends` list what is affected or to blame. */
   backends?: string[];
+  /** `backend_names` has the names of the services at `backends`, if each has one. */
+  backend_names?: string[];
+  /** `backend_address` is the host and the port that spans blame, if a stock KrakenD counts several ports as its one backend. */
+  backend_address?: string;
   /** `nodes` is set if only some nodes of the group are affected. */
   nodes?: string[];
   /** `revision` is set if only the requests of one revision are affected. */
   revision?: number;
   /** `user_agent` is a product in the User-Agent header, such as Shop/5.2, if the affected requests share it and the others do not. */
   user_agent?: string;
+  /** `program` is what they share as a value of RequestQuery.Program. It is `user_agent`, unless only a platform tells them from the others, as in "Shop (Android)". `user_agent` is then empty. */
+  program?: string;
   /** `endpoints` lists up to 20 of `endpoint_count` affected endpoints, the worst first. */
   endpoints?: IncidentEndpoint[];
   /** `endpoints` lists up to 20 of `endpoint_count` affected endpoints, the worst first. */
   endpoint_count?: number;
   /** `rollout` is the id of the rollout that `change` names. */
   rollout?: string;
+  /** `backend_deploy` is the id of the deploy of a backend that `change` ends with. It coincides in time, and need not be the cause. */
+  backend_deploy?: number;
   /** `objectives` lists those whose budgets it has burned fast. */
   objectives?: ObjectiveID[];
   /** `alert` is the name of the rule, for "alert". */
@@ -1693,6 +1775,7 @@ export interface IncidentEpisode {
   reason?: string;
   rollout?: string;
   ending?: string;
+  marked?: MarkEffect;
   /** `groups` is set only if the gateways of several groups have fallen silent together. Each group then has an episode. */
   groups?: string[];
   origins?: IncidentOrigin[];
@@ -1701,6 +1784,8 @@ export interface IncidentEpisode {
   endpoints?: IncidentEndpoint[];
   endpoint_count?: number;
   counts?: Record<string, number>;
+  /** `backend_address` is the port of its one backend that spans blame, with the host. */
+  backend_address?: string;
   /** `failed` counts the requests that were not served in full, and `slow` those that were served late. `missing` estimates those that did not arrive. */
   failed: number;
   /** `failed` counts the requests that were not served in full, and `slow` those that were served late. `missing` estimates those that did not arrive. */
@@ -1715,6 +1800,7 @@ export interface IncidentEpisode {
   announced?: string;
   /** `title` is set for the one episode that an incident with several has its sentence from. */
   title?: string;
+  backend_deploy?: number;
 }
 
 /** IncidentHarm says what an incident has done to requests and clients. */
@@ -1852,8 +1938,14 @@ export interface KeptRequest {
   error?: string;
   /** `error` is the text of the error, and `backend` the backend that is to blame. */
   backend?: string;
+  /** `backend_address` is `backend` with the port of the call, if a stock KrakenD's counts lack that. */
+  backend_address?: string;
   /** `backend_status` is the status of that backend's response, if the client has got another. */
   backend_status?: number;
+  /** `program` is what `user_agent` tells of the client's program, version and platform, such as "Parcel/5.1 (Android)". */
+  program?: string;
+  /** `has_parent` says that it continues a trace of its caller, who has then decided whether it is sampled. */
+  has_parent?: boolean;
 }
 
 /** KeyChange is the body of POST /v1/cluster-key/rotate and POST /v1/cluster-key/end-old. */
@@ -2062,6 +2154,20 @@ export interface ManagerHistory {
 
 /** ManagerRole is a manager's role in its group. */
 export type ManagerRole = "leader" | "follower" | "copy";
+
+/** MarkEffect says that a mark has set the severity of an incident or an episode. */
+export interface MarkEffect {
+  level: MarkLevel;
+  /** `because` names the mark, as in "POST /orders is marked vital". */
+  because: string;
+  /** `without` is the severity without marks, by which outages are counted. */
+  without: Severity;
+  /** `lowered` says that it was critical before the mark applied. Its alert stays critical until it ends. */
+  lowered?: boolean;
+}
+
+/** MarkLevel says how much an endpoint matters. */
+export type MarkLevel = "vital" | "optional";
 
 /** Matcher compares a label of an alert, or the service, environment, endpoint, kind, backend, node, group or incident_id of what it is about. */
 export interface Matcher {
@@ -2664,9 +2770,71 @@ export interface Problem {
   losses?: Impact[];
 }
 
+/** ProgramCheck is the way to see how client programs fare at the endpoints of an incident: since its end, or in the last minutes while it lasts. */
+export interface ProgramCheck {
+  /** `question` is what it answers, such as "Is Shop (Android) well again?". */
+  question: string;
+  /** `link` is the path on the page, and `command` the same for a shell. */
+  link: string;
+  /** `link` is the path on the page, and `command` the same for a shell. */
+  command: string;
+}
+
+/** ProgramList answers GET /v1/requests/programs. It covers only the requests in the trace store. */
+export interface ProgramList {
+  by: ProgramsBy;
+  /** `since` and `until` are the range that was read. */
+  since: string;
+  /** `since` and `until` are the range that was read. */
+  until: string;
+  /** `partial` says that the range has too many requests, so that only the newest were read. */
+  partial?: boolean;
+  /** `traced` is the number of requests that were read, of all programs. `counted` is the number that gateways have counted for the same conditions. It is missing if the counts cannot tell them from others. */
+  traced: number;
+  /** `traced` is the number of requests that were read, of all programs. `counted` is the number that gateways have counted for the same conditions. It is missing if the counts cannot tell them from others. */
+  counted?: number;
+  /** `coverage` says in sentences which part of the traffic was read, and how its shares were corrected or why they are withheld. */
+  coverage: string;
+  /** `certainty` is that of the shares. */
+  certainty?: Certainty;
+  /** `items` lists the busiest of `count` rows. */
+  items: ProgramRow[] | null;
+  /** `items` lists the busiest of `count` rows. */
+  count: number;
+  /** `warnings` and `notices` are as in RequestList. */
+  warnings?: string[];
+  /** `warnings` and `notices` are as in RequestList. */
+  notices?: QueryNotice[];
+}
+
+/** ProgramRow is a client program with its traced requests. */
+export interface ProgramRow {
+  /** `name` is a value of the parameter program. It is "unknown" for the user agents that tell nothing. */
+  name: string;
+  /** `traced` counts its traced requests. `not_served` counts those of them that were not served in full, and `slow` those that were served late. Nodes trace both more often than others. */
+  traced: number;
+  /** `traced` counts its traced requests. `not_served` counts those of them that were not served in full, and `slow` those that were served late. Nodes trace both more often than others. */
+  not_served: number;
+  /** `traced` counts its traced requests. `not_served` counts those of them that were not served in full, and `slow` those that were served late. Nodes trace both more often than others. */
+  slow: number;
+  /** `share` is its part of the requests of all programs, from 0 to 1. `not_served_share` is the part of its own requests that was not served in full. Both are corrected for sampling, and are missing if that is not possible. */
+  share?: number;
+  /** `share` is its part of the requests of all programs, from 0 to 1. `not_served_share` is the part of its own requests that was not served in full. Both are corrected for sampling, and are missing if that is not possible. */
+  not_served_share?: number;
+  /** `last` is the start of its newest request, and `last_harmed` that of the newest one that was slow or not served in full. */
+  last: string;
+  /** `last` is the start of its newest request, and `last_harmed` that of the newest one that was slow or not served in full. */
+  last_harmed?: string;
+  /** `served_since` counts its traced requests after `last_harmed`, or all if that is zero. */
+  served_since: number;
+}
+
+/** ProgramsBy says what the rows of a ProgramList tell apart. */
+export type ProgramsBy = "version" | "program" | "platform";
+
 /** QueryNotice says that a query may not select what its author meant. */
 export interface QueryNotice {
-  /** `kind` is interpreted, unknown_value, unknown_parameter, traced_only or shared_group. */
+  /** `kind` is interpreted, unknown_value, unknown_parameter, traced_only, shared_group or merged_ports. */
   kind: string;
   /** `parameter` is the name of the parameter, such as not_route. */
   parameter: string;
@@ -3293,6 +3461,8 @@ export interface ServiceHeadline {
   silenced_until?: string;
   /** `spent_budgets` has the names of its objectives that are missed. They fire no alert. */
   spent_budgets?: string[];
+  /** `marks` counts its marks of vital and optional endpoints. */
+  marks?: number;
 }
 
 /** ServiceList answers GET /v1/services. */
@@ -3734,8 +3904,10 @@ export interface TrafficRow {
   reason?: string;
   /** `revision` is empty for a gateway that runs its own file, `status` for calls without a response, `reason` for requests that were served in full, and `consumer` for the others of GET /v1/consumers. */
   consumer?: string;
-  /** `service` is the name of the service at `backend`, if recent traces tell it. */
+  /** `service` is the name of the service at `backend`, if the team or traces tell it. */
   service?: string;
+  /** `hosts` is set in a row by backend_name that sums up several. `backend` is then their name. */
+  hosts?: string[];
   /** `time` is the start of the row's step. */
   time?: string;
   /** `rest` marks the sum of all keys that are not among the top. Such a row has no key. */

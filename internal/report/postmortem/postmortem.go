@@ -32,6 +32,9 @@ func Markdown(d *api.IncidentDetail, now time.Time) string {
 func Text(d *api.IncidentDetail, now time.Time) string {
 	doc := document{zone: now.Location()}
 	doc.incident(d, now)
+	if check := d.Card.Programs; check != nil {
+		doc.paragraph(check.Question + " Run: " + check.Command)
+	}
 	return strings.TrimSuffix(doc.String(), "\n")
 }
 

@@ -138,7 +138,7 @@ func sharedFilters(searches []api.RequestQuery) url.Values {
 func isUncountable(q api.RequestQuery) bool {
 	f, _ := filterOf(q)
 	isByDuration := q.Slow || q.MinDuration > 0 || q.MaxDuration > 0
-	return isByDuration || f.Consumer.Narrows() || cmp.Or(q.TraceID, q.RequestID, q.Client, q.Path, q.CallResult) != ""
+	return isByDuration || f.Consumer.Narrows() || cmp.Or(q.TraceID, q.RequestID, q.Client, q.Path, q.CallResult, q.Program) != ""
 }
 
 // isSought reports whether a search asks for the status and the reason of a row.

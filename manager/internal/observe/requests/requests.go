@@ -27,6 +27,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/telemetry/traces/jaegerapi"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/useragent"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -286,7 +287,8 @@ func (f *finder) matches(r request) bool {
 	return r.meets(&f.filter) && is(f.RequestID, r.RequestID) && is(f.Client, r.Client) && is(f.Path, r.Path) &&
 		(!f.Failed || r.Reason != "") && (!f.Slow || r.Slow) && is(f.Kind, r.Kind) && f.matchesResults(&r) &&
 		r.Duration >= f.MinDuration.Seconds() && (f.MaxDuration == 0 || r.Duration <= f.MaxDuration.Seconds()) &&
-		!r.Time.Before(f.Since) && (f.Until.IsZero() || !r.Time.After(f.Until)) && (f.also == nil || f.also(r))
+		!r.Time.Before(f.Since) && (f.Until.IsZero() || !r.Time.After(f.Until)) && (f.also == nil || f.also(r)) &&
+		(f.Program == "" || useragent.Parse(r.UserAgent).Is(f.Program))
 }
 
 // meets reports whether f selects r.

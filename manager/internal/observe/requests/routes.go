@@ -24,6 +24,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/grouptraces"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/useragent"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -47,6 +48,7 @@ var params = append([]spec.Param{
 	spec.Query("trace_id", spec.Text, "A trace id, or a whole traceparent header."),
 	spec.Query("request_id", spec.Text, "The value of the header X-Request-Id."),
 	spec.Query("client", spec.Text, "The client's IP address."),
+	spec.Query("program", spec.Text, "The client's program by its User-Agent header, such as Parcel, Parcel/5.1, Android or Parcel/5.1 (Android)."),
 	spec.Query("path", spec.Text, "The request's path, without its query."),
 	spec.Query("failed", spec.Boolean, "Selects requests that were not served in full."),
 	spec.Query("kind", spec.Text, "One of served, rejected, failed and abandoned. Client errors count as failed."),
@@ -60,6 +62,10 @@ var params = append([]spec.Param{
 	spec.Query("episode", spec.Number, "One episode of an incident. The first is 1."),
 	feature.SinceParam, feature.UntilParam, spec.Limit(DefaultLimit, MaxLimit),
 }, filters.Params...)
+
+var programParams = append([]spec.Param{
+	spec.Query("by", spec.Text, "What the rows tell apart: version (the default), program or platform."),
+}, params...)
 
 // Feature declares the routes.
 func (a API) Feature() feature.Feature {
@@ -75,6 +81,12 @@ func (a API) Feature() feature.Feature {
 		Details: "It reads the newest 10,000 requests that GET /v1/requests would find, and compares their number with the counts. The limit bounds each list of callers.",
 		Params:  params,
 		Handler: feature.OK(a.summarizeRequests),
+	}, {
+		Pattern: "GET /v1/requests/programs", Role: access.Operator, Right: access.RightTracesRead, Scope: feature.AnyGroup,
+		ID: "listPrograms", Tag: "traffic", Summary: "Group the requests in the trace store by the programs of their clients", Command: "requests --by version",
+		Details: "It reads the newest 10,000 requests that GET /v1/requests would find without program, and corrects their shares by the counts. The limit bounds the rows.",
+		Params:  programParams,
+		Handler: feature.OK(a.listPrograms),
 	}}}
 }
 
@@ -102,13 +114,13 @@ func (q *question) selectedIn(search api.RequestQuery) *harm.Selected {
 	return q.selected
 }
 
-// answer reads the question of a call, and gives it to respond.
-func answer[T any](a API, r *http.Request, respond func(context.Context, question) (T, error)) (none T, _ error) {
+// answer reads the question of a call, and gives it to respond. declared has the parameters of its route.
+func answer[T any](a API, r *http.Request, declared []spec.Param, respond func(context.Context, question) (T, error)) (none T, _ error) {
 	query, err := requestQueryOf(r)
 	if err != nil {
 		return none, err
 	}
-	typed, err := filters.Read(r, params)
+	typed, err := filters.Read(r, declared)
 	if err != nil {
 		return none, err
 	}
@@ -156,7 +168,7 @@ func answer[T any](a API, r *http.Request, respond func(context.Context, questio
 
 // listRequests searches the traces that the caller may read.
 func (a API) listRequests(r *http.Request) (api.RequestList, error) {
-	return answer(a, r, func(ctx context.Context, q question) (api.RequestList, error) {
+	return answer(a, r, params, func(ctx context.Context, q question) (api.RequestList, error) {
 		list, err := q.find(ctx, q.RequestQuery)
 		if err != nil {
 			return list, err
@@ -170,7 +182,7 @@ func (a API) listRequests(r *http.Request) (api.RequestList, error) {
 
 // summarizeRequests sums up the traces that the caller may read.
 func (a API) summarizeRequests(r *http.Request) (api.RequestSummary, error) {
-	return answer(a, r, func(ctx context.Context, q question) (api.RequestSummary, error) {
+	return answer(a, r, params, func(ctx context.Context, q question) (api.RequestSummary, error) {
 		s, err := summarize(ctx, q.find, q.RequestQuery)
 		if err != nil {
 			return s, err
@@ -228,6 +240,11 @@ func requestQueryOf(r *http.Request) (q api.RequestQuery, err error) {
 	q.Incident, q.Harm = get("incident"), api.HarmKind(get("harm"))
 	if q.Episode, err = httpkit.QueryInt(r, "episode", 0, 1, math.MaxInt16); err != nil {
 		return q, err
+	}
+	if text := get("program"); text != "" {
+		if q.Program, err = useragent.NameOf(text); err != nil {
+			return q, httpkit.Fail(http.StatusBadRequest, "%v", err)
+		}
 	}
 	q.Result = strings.Join(r.URL.Query()["result"], ",")
 	q.CallResult = strings.Join(r.URL.Query()["call_result"], ",")

@@ -16,6 +16,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/route"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/useragent"
 )
 
 // attrInstance names the sender of a span.
@@ -123,6 +124,10 @@ func requestOf(s span, group binnacle.Group, below []span) request {
 		Group: group, Node: binnacle.NodeID(attr(s.resource, attrInstance)),
 		Reason: s.attr(reason.Attribute), Error: s.attr(reason.AttributeError), Backend: binnacle.BackendID(s.attr(reason.AttributeBackend)),
 	}}
+	r.HasParent = !s.ParentSpanID().IsEmpty()
+	if r.UserAgent != "" {
+		r.Program = useragent.Parse(r.UserAgent).String()
+	}
 	var calls []span
 	for _, inner := range below {
 		if inner.isCall() {

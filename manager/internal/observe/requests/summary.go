@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
@@ -17,49 +18,69 @@ const maxSummarized = 10_000
 // A search returns the newest requests that match a query.
 type search func(context.Context, api.RequestQuery) (api.RequestList, error)
 
-// summarize says who has made the newest requests that match q, and how long they took. q.Limit bounds its lists.
-func summarize(ctx context.Context, find search, q api.RequestQuery) (api.RequestSummary, error) {
-	s := api.RequestSummary{Since: q.Since.UTC(), Until: q.Until.UTC()}
-	listed := q.Limit
-	clients := callers{}
-	consumers := callers{}
-	var durations []float64
+// A reading says how far readNewest has come.
+type reading struct {
+	since     time.Time
+	isPartial bool
+	warnings  []string
+}
+
+// readNewest gives take each of the newest maxSummarized requests that match q, the newest first.
+func readNewest(ctx context.Context, find search, q api.RequestQuery, take func(*api.KeptRequest)) (reading, error) {
+	read := reading{since: q.Since.UTC()}
+	taken := 0
 	q.Limit = MaxLimit
 	// A page ends among the requests of one moment, so the next one reads those again.
 	var repeated []api.KeptRequest
-	for isWhole := false; !isWhole && !s.IsPartial; {
+	for isWhole := false; !isWhole && !read.isPartial; {
 		page, err := find(ctx, q)
 		if err != nil {
-			return api.RequestSummary{}, err
+			return reading{}, err
 		}
-		before := len(durations)
+		before := taken
 		for _, r := range page.Items {
 			isRead := r.Time.Equal(q.Until) && slices.Contains(repeated, r)
-			if isRead || len(durations) == maxSummarized {
+			if isRead || taken == maxSummarized {
 				continue
 			}
-			clients.add(r.Client, r.ClientIsPeer, &r)
-			consumers.add(r.Consumer, r.ConsumerIsReported, &r)
-			durations = append(durations, r.Duration)
+			take(&r)
+			taken++
 			q.Until = r.Time
 		}
 		repeated = page.Items
-		s.Warnings = append(s.Warnings, page.Warnings...)
-		isWhole = len(page.Items) < MaxLimit && len(durations) < maxSummarized
+		read.warnings = append(read.warnings, page.Warnings...)
+		isWhole = len(page.Items) < MaxLimit && taken < maxSummarized
 		switch {
 		case !page.StoppedAt.IsZero():
-			s.IsPartial, s.Since = true, page.StoppedAt
-		case !isWhole && (len(durations) == maxSummarized || len(durations) == before):
-			s.IsPartial, s.Since = true, q.Until.UTC()
+			read.isPartial, read.since = true, page.StoppedAt
+		case !isWhole && (taken == maxSummarized || taken == before):
+			read.isPartial, read.since = true, q.Until.UTC()
 		}
 	}
-	slices.Sort(s.Warnings)
-	s.Warnings = slices.Compact(s.Warnings)
+	slices.Sort(read.warnings)
+	read.warnings = slices.Compact(read.warnings)
+	return read, nil
+}
+
+// summarize says who has made the newest requests that match q, and how long they took. q.Limit bounds its lists.
+func summarize(ctx context.Context, find search, q api.RequestQuery) (api.RequestSummary, error) {
+	clients := callers{}
+	consumers := callers{}
+	var durations []float64
+	read, err := readNewest(ctx, find, q, func(r *api.KeptRequest) {
+		clients.add(r.Client, r.ClientIsPeer, r)
+		consumers.add(r.Consumer, r.ConsumerIsReported, r)
+		durations = append(durations, r.Duration)
+	})
+	if err != nil {
+		return api.RequestSummary{}, err
+	}
+	s := api.RequestSummary{Since: read.since, Until: q.Until.UTC(), IsPartial: read.isPartial, Warnings: read.warnings}
 	s.Requests = len(durations)
 	s.ClientCount = len(clients)
-	s.Clients = clients.busiest(listed)
+	s.Clients = clients.busiest(q.Limit)
 	s.ConsumerCount = len(consumers)
-	s.Consumers = consumers.busiest(listed)
+	s.Consumers = consumers.busiest(q.Limit)
 	s.Latency, s.Slowest = quantiles(durations)
 	return s, nil
 }

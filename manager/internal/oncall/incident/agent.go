@@ -1,15 +1,15 @@
 package incident
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
-	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/useragent"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/episodes"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
@@ -76,44 +76,41 @@ func searchAgent(ctx context.Context, find findRequests, r *history.Record, last
 	return sharedAgent(harmed, served, last), nil
 }
 
-// product matches a part of a user agent, such as Shop/5.2. Nothing else of that header gets into a sentence.
-var product = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_.+-]{0,39}(/[A-Za-z0-9_.+-]{1,24})?$`)
-
-// products counts the requests by the products in their user agents, with and without the version.
-func products(requests []api.KeptRequest) map[string]float64 {
-	counts := map[string]float64{}
+// programs counts the requests by each name of their clients' programs. rank has the place of a name among those of a program.
+func programs(requests []api.KeptRequest) (counts map[string]float64, rank map[string]int) {
+	counts = map[string]float64{}
+	rank = map[string]int{}
 	for _, r := range requests {
-		has := map[string]bool{}
-		for i, word := range strings.Fields(r.UserAgent) {
-			if name, _, versioned := strings.Cut(word, "/"); (versioned || i == 0) && product.MatchString(word) {
-				has[word], has[name] = true, true
-			}
+		p := useragent.Parse(r.UserAgent)
+		if p.Name == useragent.Unknown {
+			continue
 		}
-		for name := range has {
+		for i, name := range p.Names() {
 			counts[name]++
+			rank[name] = max(rank[name], i)
 		}
 	}
-	return counts
+	return counts, rank
 }
 
-// sharedAgent returns the product that most harmed requests have and few served ones, or "". last needs
+// sharedAgent returns the name of the program that most harmed requests have and few served ones, or "". last needs
 // less evidence, so that the sentence does not flicker.
 func sharedAgent(harmed, served []api.KeptRequest, last string) (best string) {
-	// A product is named only if most harmed requests have it.
+	// A program is named only if most harmed requests have it.
 	const minAgentShare = 0.8
 
-	inHarmed := products(harmed)
-	inServed := products(served)
+	inHarmed, rank := programs(harmed)
+	inServed, _ := programs(served)
+	byPreference := func(a, b string) int { return cmp.Or(cmp.Compare(rank[a], rank[b]), cmp.Compare(a, b)) }
 	most := float64(harm.PartEvidence)
-	for _, name := range slices.Sorted(maps.Keys(inHarmed)) {
+	for _, name := range slices.SortedFunc(maps.Keys(inHarmed), byPreference) {
 		with := harm.Ratio{Requests: float64(len(harmed)), Harmed: inHarmed[name]}
 		without := harm.Ratio{Requests: float64(len(served)), Harmed: inServed[name]}
 		evidence := with.Differs(without)
 		if name == last {
 			evidence *= 2
 		}
-		// A version follows its product in this order, and wins a tie.
-		if with.Share() >= minAgentShare && without.Share() <= with.Share()/2 && (evidence > most || (evidence == most && strings.HasPrefix(name, best+"/"))) {
+		if with.Share() >= minAgentShare && without.Share() <= with.Share()/2 && evidence > most {
 			best, most = name, evidence
 		}
 	}

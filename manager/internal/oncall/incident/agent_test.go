@@ -26,6 +26,9 @@ func TestSharedAgent(t *testing.T) {
 		want           string
 	}{
 		"one version on two systems": {from(20, ios, android), from(5, older, "curl/8.5"), "Shop/5.2"},
+		"one system":                 {from(20, "Shop/5.2 (Android 14)", "Shop/5.1 (Android 13)"), from(20, ios, "Shop/5.1 (iOS 16)"), "Shop (Android)"},
+		"one version on one system":  {from(40, android), from(20, ios, older), "Shop/5.2 (okhttp)"},
+		"all programs of a system":   {from(20, "Shop/5.2 (Android 14)", "Dalvik/2.1.0 (Linux; Android 14)"), from(20, ios), "Android"},
 		"all versions":               {from(20, android, older, ios), from(10, "curl/8.5"), "Shop"},
 		"a name without a version":   {from(20, "warehouse"), from(10, ios), "warehouse"},
 		"beside a few strangers":     {append(from(40, ios), from(5, "zgrab/0.x")...), from(12, older), "Shop/5.2"},
@@ -66,6 +69,10 @@ func TestIncidentNamesItsUserAgent(t *testing.T) {
 	got := f.watcher.Current()
 	if len(got) != 1 || got[0].UserAgent != "Shop/5.2" {
 		t.Fatalf("got %+v; want one incident of Shop/5.2", got)
+	}
+	const command = "binnacle requests --by version --program Shop/5.2 --group shop --route 'GET /orders' --since 5m"
+	if check := got[0].Card.Programs; check == nil || check.Command != command {
+		t.Errorf("got the check %+v; want the command %s", check, command)
 	}
 	f.want(got[0].Sentence(time.Time.String), `GET /orders have failed since .*, only from user agent Shop/5\.2: script error`)
 }

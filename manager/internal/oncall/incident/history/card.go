@@ -14,6 +14,7 @@ func (r *Record) MakeCard() api.IncidentCard {
 	const causeAndPeriod = 2
 
 	card := api.IncidentCard{State: r.state(), Worst: r.Severity, Cause: r.Cause, Harm: r.makeHarm()}
+	card.Programs = r.programCheck()
 	card.Times = api.CertaintyOf(r.OfTraffic(), false)
 	at := slices.IndexFunc(r.Summary, func(p api.Phrase) bool { return strings.HasSuffix(p.Text, ": ") })
 	if r.OfTraffic() && at >= 0 && at+causeAndPeriod < len(r.Summary) {

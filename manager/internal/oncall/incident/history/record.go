@@ -149,6 +149,7 @@ func (r *Record) DescribeAs(o *Record) {
 	r.Nodes = o.Nodes
 	r.Revision = o.Revision
 	r.UserAgent = o.UserAgent
+	r.Program = o.Program
 	r.Endpoints = o.Endpoints
 	r.EndpointCount = o.EndpointCount
 	r.AtEndpoints = o.AtEndpoints
@@ -248,7 +249,7 @@ func (r *Record) Replaces(old *Record) bool {
 func (r *Record) HasMoved(old *Record) bool {
 	return r.Reason != old.Reason || r.Wording.Where != old.Wording.Where || (r.Wording.Named && !old.Wording.Named) ||
 		(r.Wording.Traced != "" && r.Wording.Traced != old.Wording.Traced) ||
-		r.UserAgent != old.UserAgent || !slices.Equal(r.Backends, old.Backends) || !slices.Equal(r.Nodes, old.Nodes)
+		cmp.Or(r.Program, r.UserAgent) != cmp.Or(old.Program, old.UserAgent) || !slices.Equal(r.Backends, old.Backends) || !slices.Equal(r.Nodes, old.Nodes)
 }
 
 // differsFrom reports whether r would be stored otherwise than an earlier record of its incident, and not only for

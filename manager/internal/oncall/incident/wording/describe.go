@@ -11,6 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/report/words"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/useragent"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -63,7 +64,10 @@ func Describe(all harm.Cluster, n Names, agent string) (api.Incident, Parts, har
 		in.Revision = revisions[0]
 	}
 	if all.MayShareAgent() {
-		in.UserAgent = agent
+		in.Program = agent
+	}
+	if !useragent.NamesPlatform(in.Program) {
+		in.UserAgent = in.Program
 	}
 	s := harm.Size{Endpoints: len(endpoints), Share: c.Share(), Reach: c.Reach(), Seconds: lead.Took}
 	if slices.ContainsFunc(all, func(f harm.Finding) bool { return f.Critical }) {
@@ -183,8 +187,8 @@ func (n Names) target(c harm.Cluster, in *api.Incident, endpoints []harm.Subject
 	if in.Revision != 0 {
 		only = append(only, fmt.Sprintf("with revision %d", in.Revision))
 	}
-	if in.UserAgent != "" {
-		only = append(only, "from user agent "+in.UserAgent)
+	if in.Program != "" {
+		only = append(only, "from user agent "+in.Program)
 	}
 	if len(in.Nodes) > 0 {
 		only = append(only, "on "+Named(in.Nodes, "node", n.Node))
