@@ -50,9 +50,11 @@ const (
 	// RightJWTRevoke allows revoking the JWTs of clients. With the suffix @GROUP it holds
 	// for that group only.
 	RightJWTRevoke = "jwt:revoke"
+	// RightDeploysRecord allows recording the deploys of backends.
+	RightDeploysRecord = "deploys:record"
 )
 
-var rights = []string{RightTracesRead, RightOTLPWrite, RightAuditRead, RightConsumersRead, RightJWTRevoke}
+var rights = []string{RightTracesRead, RightOTLPWrite, RightAuditRead, RightConsumersRead, RightJWTRevoke, RightDeploysRecord}
 
 // operatorOf begins the rights to operate one group of nodes, as in operator@edge.
 const operatorOf = "operator@"

@@ -67,7 +67,7 @@ func OfEvent(e api.Event) []binnacle.Group {
 			return groups
 		}
 	}
-	if e.Group == "" && subject != "deploy" {
+	if e.Group == "" && subject != "deploy" && e.Kind != "backend.deployed" {
 		return nil
 	}
 	return []binnacle.Group{e.Group}

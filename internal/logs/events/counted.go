@@ -21,7 +21,7 @@ var kinds = []string{
 	TokenRevoked, LoginFailed, MetricsSeriesLimit, OTLPIdentityConflict, OTLPSenderRefused,
 	IncidentStarted, IncidentUpdated, IncidentEnded, PreviewEnded, ReceiverRemoved, ReceiverNarrowed,
 	DeployStarted, DeployRestarted, DeployPassed, DeployFailed, DeployInconclusive, DeployUpdated,
-	AftermathRecovered, AftermathDismissed,
+	AftermathRecovered, AftermathDismissed, BackendDeployed,
 }
 
 // beginCountingLocked creates a group's counters at 0 for all kinds. A scraper sees an

@@ -126,6 +126,8 @@ const (
 	DeployInconclusive = "deploy.inconclusive"
 	// DeployUpdated: the other endpoints of a deploy that failed for removed or restricted ones have been judged.
 	DeployUpdated = "deploy.updated"
+	// BackendDeployed: a backend began to run another version, or a pipeline has said so; the event has the time of the start.
+	BackendDeployed = "backend.deployed"
 	// AftermathRecovered: the endpoints for which a deploy has failed serve requests again; its verdict stays.
 	AftermathRecovered = "aftermath.recovered"
 	// AftermathDismissed: an operator dismissed the warning about a failed deploy; its verdict stays.

@@ -6,12 +6,12 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// isTurnover reports whether an event only tells that a node came or went. Such events
-// have a limit of their own, so that autoscaling displaces no other history.
+// isTurnover reports whether an event only tells that a node or a backend's version came or went. Such events
+// have a limit of their own, so that autoscaling and pipelines displace no other history.
 func isTurnover(e *api.Event) bool {
 	switch e.Kind {
 	case NodeEnrolled, NodeJoined, NodeAlive, NodeSuspect, NodeUnreachable, NodeDown, NodeLeft,
-		NodeFlapping, NodeForgotten, GossipKeyRotated:
+		NodeFlapping, NodeForgotten, GossipKeyRotated, BackendDeployed:
 		return true
 	}
 	return false

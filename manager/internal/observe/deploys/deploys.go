@@ -60,6 +60,8 @@ type Options struct {
 	Log   *slog.Logger
 	// Services returns the names of the groups. It may be nil.
 	Services func() services.Directory
+	// OfBackends lists the deploys of backends that a function chooses, the newest first. It may be nil.
+	OfBackends func(ctx context.Context, chooses func(api.BackendDeploy) bool, limit int) []api.Deploy
 }
 
 // A Watcher records deploys and their verdicts. It is safe for concurrent use.

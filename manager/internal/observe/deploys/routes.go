@@ -2,8 +2,10 @@ package deploys
 
 import (
 	"cmp"
+	"context"
 	"math"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -27,12 +29,14 @@ func (w *Watcher) Feature() feature.Feature {
 		Details: "The newest is first. The range selects those that have started or were renewed within it.",
 		Params: feature.Selecting(feature.SinceParam, feature.UntilParam,
 			spec.Query("limit", spec.Number, "Lists only so many of the newest. The default is all."),
-			spec.Query("brief", spec.Boolean, "Leaves out seen, harm, shared and excused, which GET /v1/deploys/{id} has."),
+			spec.Query("brief", spec.Boolean, "Leaves out seen, harm, shared, excused and the endpoints of a backend, which GET /v1/deploys/{id} has."),
+			spec.Query("backends", spec.Boolean, "Adds the deploys of backends. They have of_backend, and never get a verdict."),
 		),
 		Handler: feature.List(w.listDeploys),
 	}, {
 		Pattern: "GET /v1/deploys/{id}", Role: access.Viewer, AtLeader: feature.Always,
 		ID: "getDeploy", Tag: "events", Summary: "Get one deploy with its verdict", Command: spec.NoCommand,
+		Details: "It can also be that of a backend.",
 		Params:  []spec.Param{spec.Path("id", spec.Text, "The id of the deploy.")},
 		Handler: feature.OK(w.getDeploy),
 	}, {
@@ -73,6 +77,10 @@ func (w *Watcher) getDeploy(r *http.Request) (api.Deploy, error) {
 		d := found[0]
 		d.DisplayName = feature.Services(r).NameIn(d.Group, d.Service)
 		return d, nil
+	}
+	isAskedFor := func(d api.BackendDeploy) bool { return strconv.FormatUint(d.ID, 10) == r.PathValue("id") }
+	if found := w.ofBackends(r.Context(), isAskedFor, 1); len(found) > 0 {
+		return found[0], nil
 	}
 	return api.Deploy{}, httpkit.Fail(http.StatusNotFound, "there is no deploy %q; GET /v1/deploys lists those that the event log still has", r.PathValue("id"))
 }
@@ -146,9 +154,13 @@ func (w *Watcher) listDeploys(r *http.Request) ([]api.Deploy, error) {
 	if err != nil {
 		return nil, err
 	}
-	brief, err := strconv.ParseBool(cmp.Or(r.URL.Query().Get("brief"), "false"))
+	brief, err := isSet(r, "brief")
 	if err != nil {
-		return nil, httpkit.Fail(http.StatusBadRequest, "brief is %.32q: want true or false", r.URL.Query().Get("brief"))
+		return nil, err
+	}
+	withBackends, err := isSet(r, "backends")
+	if err != nil {
+		return nil, err
 	}
 	groups := feature.Selected(r).Groups
 	list, err := w.list(r.Context(), selection{since, until, func(h head) bool { return groups.Has(h.group) }, limit})
@@ -160,7 +172,38 @@ func (w *Watcher) listDeploys(r *http.Request) ([]api.Deploy, error) {
 		d.DisplayName = directory.NameIn(d.Group, d.Service)
 		list[i] = d
 	}
-	return list, err
+	if err != nil || !withBackends {
+		return list, err
+	}
+	chooses := func(d api.BackendDeploy) bool {
+		return groups.Has(d.Group) && selection{since: since, until: until}.chooses(head{started: d.Started})
+	}
+	for _, d := range w.ofBackends(r.Context(), chooses, limit) {
+		if brief {
+			d.OfBackend.Endpoints = nil
+			d.OfBackend.MoreEndpoints = 0
+		}
+		list = append(list, d)
+	}
+	slices.SortStableFunc(list, func(a, b api.Deploy) int { return b.Started.Compare(a.Started) })
+	return list[:min(len(list), cmp.Or(limit, len(list)))], nil
+}
+
+func (w *Watcher) ofBackends(ctx context.Context, chooses func(api.BackendDeploy) bool, limit int) []api.Deploy {
+	if w.o.OfBackends == nil {
+		return nil
+	}
+	return w.o.OfBackends(ctx, chooses, limit)
+}
+
+// isSet reads a parameter that is false by default.
+func isSet(r *http.Request, name string) (bool, error) {
+	text := r.URL.Query().Get(name)
+	set, err := strconv.ParseBool(cmp.Or(text, "false"))
+	if err != nil {
+		return false, httpkit.Fail(http.StatusBadRequest, "%s is %.32q: want true or false", name, text)
+	}
+	return set, nil
 }
 
 // withoutEvidence returns what a row of a list shows of a deploy.

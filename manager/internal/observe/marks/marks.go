@@ -28,7 +28,7 @@ const (
 )
 
 // markedKinds are the beginnings of the kinds that annotations can show.
-var markedKinds = []string{"rollout.", "deploy.", "node.", "license.", "manager.", "state.", events.IncidentStarted, events.IncidentEnded}
+var markedKinds = []string{"rollout.", "deploy.", "node.", "license.", "manager.", "state.", events.IncidentStarted, events.IncidentEnded, events.BackendDeployed}
 
 // Write writes all series in Prometheus's text form. view needs only Registry, Senders and Activity.
 func Write(w io.Writer, view nodes.View, log *events.Log) {
@@ -75,7 +75,9 @@ func writeLost(w io.Writer, view nodes.View, now time.Time) {
 
 func writeEvents(w io.Writer, log *events.Log, now time.Time) {
 	recent, _ := log.List(context.Background(), events.Filter{Since: now.Add(-time.Hour)}) // fails only when its context ends
-	recent = slices.DeleteFunc(recent, func(e api.Event) bool { return now.Sub(recordedAt(e)) > markFor })
+	// A pipeline can record a deploy long after its start.
+	earlier, _ := log.List(context.Background(), events.Filter{Kind: events.BackendDeployed, Since: now.Add(-25 * time.Hour), Until: now.Add(-time.Hour)})
+	recent = slices.DeleteFunc(append(earlier, recent...), func(e api.Event) bool { return now.Sub(recordedAt(e)) > markFor })
 	written := map[string]int{}
 	for _, e := range slices.Backward(recent) {
 		written[e.Kind]++
@@ -88,8 +90,9 @@ func writeEvents(w io.Writer, log *events.Log, now time.Time) {
 
 // recordedAt returns when an event was appended. That of a deploy has the earlier time of its start.
 func recordedAt(e api.Event) time.Time {
-	var d api.Deploy
-	if strings.HasPrefix(e.Kind, "deploy.") && json.Unmarshal(e.Data, &d) == nil && d.Detected.After(e.Time) {
+	var d struct{ Detected time.Time }
+	isDeploy := strings.HasPrefix(e.Kind, "deploy.") || e.Kind == events.BackendDeployed
+	if isDeploy && json.Unmarshal(e.Data, &d) == nil && d.Detected.After(e.Time) {
 		return d.Detected
 	}
 	return e.Time

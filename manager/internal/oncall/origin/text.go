@@ -32,6 +32,9 @@ func name(text string) string {
 	return words.Clip(strings.Trim(notInName.ReplaceAllString(redact.Masker{}.Path(text), "-"), "-_"), maxName)
 }
 
+// ServiceName returns the name that origins have for a service.name.
+func ServiceName(text string) string { return name(text) }
+
 // The attributes of a resource. An instance has the name that people know best.
 var (
 	attrService  = conventions.Attribute{"service.name"}

@@ -1,0 +1,31 @@
+package senders
+
+import (
+	"cmp"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/otlp/wire"
+)
+
+// IdentifySpans is Identify for spans. It notes nothing, because only metrics found a group.
+func (s *Service) IdentifySpans(o binnacle.Origin, res *wire.ResourceSpans) (dialect.Role, binnacle.Group) {
+	if o.Managed {
+		return dialect.Node, o.Group
+	}
+	d := dialect.Conventions
+	for i := range res.Scopes {
+		d = d.Or(dialect.OfScope(res.Scopes[i].Name))
+	}
+	of := deploymentOf(res.Attrs)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	role, group := dialect.Declared(s.groupLocked).RoleOf(o, of.Service, d)
+	switch {
+	case role != dialect.Gateway:
+		return role, group
+	case group != "":
+		return role, cmp.Or(s.declaredGroupLocked(of), group)
+	}
+	return role, s.derivedGroupLocked(of)
+}
