@@ -5,6 +5,7 @@ package evidence
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"net/url"
 	"regexp"
 	"slices"
@@ -34,7 +35,7 @@ const (
 var told = []string{
 	events.RevisionCreated, events.RolloutStarted, events.RolloutPaused, events.RolloutResumed, events.RolloutPromoted, events.RolloutRollingBack,
 	events.RolloutCompleted, events.RolloutFailed, events.RolloutAborted,
-	events.DeployStarted, events.DeployRestarted, events.DeployFailed,
+	events.DeployStarted, events.DeployRestarted, events.DeployFailed, events.BackendDeployed,
 	events.NodeJoined, events.NodeDown, events.NodeLeft, events.NodeDrained, events.NodeUndrained, events.NodeRestarted, events.NodeOutOfMemory,
 	events.ManagerStarted, events.ManagerElected, events.StateRestored, events.LicenseExpired,
 }
@@ -73,6 +74,9 @@ func around(in *api.Incident, list []api.Event) (before, after []api.TimelineEnt
 		if !slices.Contains(told, e.Kind) {
 			continue
 		}
+		if e.Kind == events.BackendDeployed && !isOfOwnBackend(in, e) {
+			continue
+		}
 		if groups := services.OfEvent(e); groups != nil && !concerned.HasAny(groups) {
 			continue
 		}
@@ -94,6 +98,19 @@ func around(in *api.Incident, list []api.Event) (before, after []api.TimelineEnt
 		after = slices.Delete(after, maxEvents/2, len(after)-maxEvents/2)
 	}
 	return before[max(0, len(before)-maxChanges):], after
+}
+
+// isOfOwnBackend reports whether the deploy of a backend is one that an incident names, or a later one of a backend
+// that its endpoints call, such as the fix.
+func isOfOwnBackend(in *api.Incident, e api.Event) bool {
+	if slices.ContainsFunc(in.Episodes, func(p api.IncidentEpisode) bool { return p.BackendDeploy == e.ID }) || in.BackendDeploy == e.ID {
+		return true
+	}
+	var d api.BackendDeploy
+	calls := func(at api.IncidentEndpoint) bool {
+		return slices.Contains(d.Endpoints, at.Route) || slices.Contains(d.Endpoints, at.Method+" "+at.Route)
+	}
+	return !e.Time.Before(in.Since.Add(time.Second)) && json.Unmarshal(e.Data, &d) == nil && slices.ContainsFunc(in.Endpoints, calls)
 }
 
 // Examples returns the latest requests that an incident has affected, by the search that it links to.

@@ -71,6 +71,8 @@ type Options struct {
 	IsLooping func([]binnacle.Group) bool
 	// Deploys lists those that have started within a range.
 	Deploys func(ctx context.Context, since, until time.Time) ([]api.Deploy, error)
+	// BackendDeploys has those of backends. The Watcher adds its Incidents.
+	BackendDeploys episodes.BackendDeploys
 	// IsDeclared reports whether a group is that of unmanaged gateways, whose changes are not known.
 	IsDeclared func(binnacle.Group) bool
 
@@ -261,6 +263,8 @@ func (w *Watcher) standingFacts(now time.Time, s *episodes.State) episodes.Facts
 		Now: now, Counted: w.counter.answers(), LastLate: time.Unix(0, w.lastLate.Load()), Stored: w.stored(s),
 		Unmanaged: map[binnacle.Group]bool{}, Looping: map[binnacle.Group]bool{},
 	}
+	facts.BackendDeploys = w.o.BackendDeploys
+	facts.BackendDeploys.Incidents = w.records
 	facts.Sightings, facts.Agents, facts.Users = w.tracer.answers()
 	for _, in := range s.Incidents {
 		for _, g := range in.Groups {

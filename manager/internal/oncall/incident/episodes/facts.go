@@ -32,6 +32,8 @@ type Facts struct {
 	Agents map[int]string
 	Users  map[int]int
 
+	BackendDeploys BackendDeploys
+
 	// Stored has the latest record of each key that is open in the history, or that the last result has.
 	Stored map[string]history.Record
 	Names  wording.Names

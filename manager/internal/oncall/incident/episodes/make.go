@@ -80,6 +80,7 @@ func Make(before State, facts Facts) State {
 	for in, e := range m.lasting() {
 		m.locate(in, e)
 	}
+	m.nameBackendDeploys()
 	m.sumUp()
 	if m.followBurns() {
 		m.sumUp()

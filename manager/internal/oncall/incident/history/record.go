@@ -287,6 +287,7 @@ func (r *Record) End(at time.Time) {
 		r.Summary = all.Summary
 		r.Change = all.Change
 		r.Rollout = all.Rollout
+		r.BackendDeploy = all.BackendDeploy
 		r.Origins = all.Origins
 		return
 	}

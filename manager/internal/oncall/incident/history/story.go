@@ -114,7 +114,8 @@ func (r *Record) SetEpisodes() {
 			Kind: p.Kind, Severity: p.Severity, Summary: p.Summary, Change: p.Change, Since: p.Since, Until: p.Until,
 			Cause: p.Cause, Reason: p.Reason, Origins: p.Origins, Rollout: p.Rollout, Ending: p.Ending, Announced: p.Announced,
 			Backends: p.Backends, Endpoints: p.Endpoints, EndpointCount: p.EndpointCount, Counts: p.CountsByKind(),
-			Certainty: api.CertaintyOf(p.Estimated, p.AtLeast),
+			BackendDeploy: p.BackendDeploy,
+			Certainty:     api.CertaintyOf(p.Estimated, p.AtLeast),
 		}
 		if e.Counts[api.HarmSlow] == e.Counts.Total() && e.Counts.Total() > 0 {
 			e.Certainty = cmp.Or(e.Certainty, r.Counts.CertaintyOf(api.HarmSlow))

@@ -1,0 +1,99 @@
+package episodes
+
+import (
+	"iter"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/alerting"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
+)
+
+// An episode names the deploy of a backend only as a coincidence in time. Unlike a change of the gateway, it moves no
+// start and joins no episodes. It is looked up at each tick, because the origin and the deploy can both show late.
+
+// deployedWithin is how long before some harm a deploy is named, and how long before the deploy that harm clears it.
+const deployedWithin = time.Hour
+
+// BackendDeploys has the facts about the deploys of backends. Its zero value has none.
+type BackendDeploys struct {
+	// Within returns those that have started within a range, the oldest first.
+	Within func(since, until time.Time) []api.BackendDeploy
+	// IsOf reports whether one is of a backend that is blamed for the harm at some endpoints.
+	IsOf func(d api.BackendDeploy, blamed binnacle.BackendID, harmed []api.IncidentEndpoint) bool
+	// Incidents yields those that overlap a range.
+	Incidents func(since, until time.Time) iter.Seq[*history.Record]
+}
+
+// nameBackendDeploys ends the change of each episode with the latest deploy that coincides with it.
+func (m *maker) nameBackendDeploys() {
+	for in, e := range m.all {
+		isOfRequests := e.Kind == api.IncidentFailing || e.Kind == api.IncidentSlow
+		if in.IsPast || !isOfRequests || m.BackendDeploys.Within == nil {
+			continue
+		}
+		found := m.backendDeployBefore(in.Group, e)
+		e.Change, _ = alerting.CutBackendDeploy(e.Change, e.BackendDeploy)
+		e.BackendDeploy = found.ID
+		if found.ID != 0 {
+			e.Change = slices.Concat(e.Change, alerting.BackendDeployPhrases(found))
+		}
+	}
+}
+
+// backendDeployBefore returns the zero value if there is none.
+func (m *maker) backendDeployBefore(g binnacle.Group, e *episode) api.BackendDeploy {
+	// The start of an episode is that of an export, and its first harm can lie at the end of that.
+	slack := max((e.figures.blur-tally.Step)/2, harm.ExportInterval) + harm.Tick
+	for _, d := range slices.Backward(m.BackendDeploys.Within(e.Since.Add(-deployedWithin), time.Time{})) {
+		surelyBefore := earliestOf(d).Add(-slack)
+		if d.Group == g && !e.Since.Before(surelyBefore) && m.isOwnDeploy(e, d) && !m.hadSameHarm(g, e, surelyBefore) {
+			return d
+		}
+	}
+	return api.BackendDeploy{}
+}
+
+// hadSameHarm reports whether a group has had the harm of an episode in the hour before a time.
+func (m *maker) hadSameHarm(g binnacle.Group, e *episode, before time.Time) bool {
+	since := before.Add(-deployedWithin)
+	isSame := func(p history.Record) bool {
+		return p.Since.Before(before) && (p.Until.IsZero() || p.Until.After(since)) && e.isSameHarm(&p)
+	}
+	for r := range m.BackendDeploys.Incidents(since, before) {
+		if r.Group == g && slices.ContainsFunc(r.AllParts(), isSame) {
+			return true
+		}
+	}
+	return false
+}
+
+func earliestOf(d api.BackendDeploy) time.Time {
+	if d.Earliest.IsZero() {
+		return d.Started
+	}
+	return d.Earliest
+}
+
+// isOwnDeploy reports whether a deploy is of a backend that an episode blames, or of its origin.
+func (m *maker) isOwnDeploy(e *episode, d api.BackendDeploy) bool {
+	isBlamed := func(b binnacle.BackendID) bool { return m.BackendDeploys.IsOf(d, b, e.Endpoints) }
+	isOrigin := func(o api.IncidentOrigin) bool {
+		isEntry := len(o.Path) > 0 && o.Path[0] == d.Backend
+		return isEntry || o.Service == d.Backend || o.Call == d.Backend
+	}
+	origins := slices.Concat(api.CertainOrigins(e.Origins), e.FormerOrigins)
+	return slices.ContainsFunc(e.Backends, isBlamed) || slices.ContainsFunc(origins, isOrigin)
+}
+
+// isSameHarm reports whether another episode has had the same reason at one of its endpoints.
+func (e *episode) isSameHarm(p *history.Record) bool {
+	isHarmed := func(at api.IncidentEndpoint) bool { return slices.Contains(e.Endpoints, at) }
+	isOfOtherBackend := len(p.Backends) > 0 && len(e.Backends) > 0 &&
+		!slices.ContainsFunc(p.Backends, func(b binnacle.BackendID) bool { return slices.Contains(e.Backends, b) })
+	return p.Wording.HarmKind(p.Kind) == e.kind() && p.Reason == e.Reason && !isOfOtherBackend && slices.ContainsFunc(p.Endpoints, isHarmed)
+}
