@@ -117,6 +117,43 @@ test("an incident leads with the deploy that it began with", () => {
   expect(html).toMatch(/Began with .*href="\/deploys\/7".*data-testid="cause"/);
 });
 
+const side = { since: ago(40), until: ago(30), requests: 200, failed: 0, rejected: 0 };
+const ofBilling = {
+  backend: "billing",
+  version: "<b>2.0",
+  started: ago(30),
+  detected: ago(30),
+  hosts: ["apps:9000"],
+  endpoints: ["/invoices", "POST /checkout"],
+};
+
+test("the deploy of a backend has its traffic and its link, and no verdict", () => {
+  const traffic = { text: "It was calm.", of: "calls", before: side, after: { ...side, failed: 50 } };
+  const deployWith = (link: string): Deploy => ({
+    ...{ id: 8, service: "billing", version: "<b>2.0", started: ago(30), detected: ago(30) },
+    of_backend: { ...ofBilling, traffic, link },
+  });
+  const viewOf = (link: string): string =>
+    page("/deploys/8", overview([]), NOW, as("viewer"), { [deployPath("8")]: deployWith(link) });
+  const list = page("/deploys", overview([]), NOW, as("viewer"), {
+    [deploysPath(windowOf(parseRoute("/deploys")))]: { items: [deployWith("")] },
+  });
+  expect(list).toMatch(/Backend billing &lt;b>2\.0.*not judged.*It was calm\./);
+  expect(viewOf("https://ci.test/7")).toMatch(/href="https:\/\/ci\.test\/7".*data-label="Failed" data-value="0\.25"/);
+  expect(viewOf("javascript:alert(1)")).not.toContain("javascript:");
+  expect(list + viewOf("")).not.toContain("pending");
+});
+
+test("the deploy of a backend marks only the charts of what calls it", () => {
+  const event = { id: 8, kind: "backend.deployed", groups: [""], data: ofBilling } as Event;
+  const isMarked = (filters: Record<string, string>): boolean => marksScope([], filters).isOwn(event);
+  const marked = [{}, { method: "PUT", route: "/invoices" }, { route: "/checkout" }, { route_prefix: "/inv" }];
+  const unmarked = [{ route: "/orders" }, { method: "GET", route: "/checkout" }, { group: "shop-staging" }];
+  expect([...marked, { backend: "billing" }, { backend: "apps" }].filter((f) => !isMarked(f))).toEqual([]);
+  expect([...unmarked, { backend: "orders" }, { not_backend: "apps:9000" }].filter(isMarked)).toEqual([]);
+  expect(markOf(event)).toEqual({ href: "/deploys/8", label: "billing <b>2.0" });
+});
+
 test("a chart has only the marks of its services", () => {
   const nodes = [node("first", { group: "" }), node("staging", { group: "shop-staging" })];
   const deployOf = (group: string) => ({ groups: [group] }) as Event;

@@ -1,19 +1,19 @@
 // What the page says of deploys, and where it leads from them. Pure functions.
 
-import type { Deploy, DeployFinding, DeployList, Event, Node, RequestList } from "./api";
+import type { BackendDeploy, Deploy, DeployFinding, DeployList, Event, Node, RequestList } from "./api";
 import type { Selection } from "./links";
 import { scopeOfGroups } from "./members";
 import { exact, parseTime, seconds } from "./format";
 import { during, type Path } from "./need";
 import { type Fixed, fixed, type Params, type Window } from "./routes";
 import type { Search } from "./search";
-import { admits } from "./terms";
+import { admits, admitsEndpoint, splitEndpoint } from "./terms";
 
 /** The list has so many of the newest deploys, which keeps it under 200 kB. */
 export const MAX_DEPLOYS = 250;
 
 export const deploysPath = (w: Window, scope: Params = {}): Path<DeployList> =>
-  during("/v1/deploys", w, { ...scope, limit: `${MAX_DEPLOYS}`, brief: "true" });
+  during("/v1/deploys", w, { ...scope, limit: `${MAX_DEPLOYS}`, brief: "true", backends: "true" });
 export const deployPath = (id: string): Path<Deploy> => `/v1/deploys/${encodeURIComponent(id)}`;
 export const deployHref = (id: number | undefined): string => `/deploys/${id}`;
 
@@ -25,8 +25,9 @@ export const versionName = (version: string | undefined): string =>
 
 export const isRestart = (d: Deploy): boolean => d.version === d.previous_version;
 
-/** "1.4.0 → 1.5.0". */
+/** "1.4.0 → 1.5.0", or "Backend billing 1.4.0 → 1.5.0". */
 export function changeOf(d: Deploy): string {
+  if (d.of_backend) return `Backend ${d.service} ${d.previous_version ? `${d.previous_version} → ` : ""}${d.version}`;
   return isRestart(d) ? "Restart" : `${versionName(d.previous_version)} → ${versionName(d.version)}`;
 }
 
@@ -36,11 +37,34 @@ export function marksScope(nodes: readonly Node[], filters: Search) {
   const selectedNodes = nodes.filter((n) => admits(filters, "node", n.id) && isSelected(n.group));
   const shown = new Set(selectedNodes.map((n) => n.group));
   const isShown = (group: string): boolean => (filters.node ? shown.has(group) : isSelected(group));
-  return { isOwn: (e: Event): boolean => e.groups?.some(isShown) ?? true, hasSeveral: shown.size > 1 };
+  const isOwn = (e: Event): boolean =>
+    (e.groups?.some(isShown) ?? true) && (e.kind !== OF_BACKEND || isCalled(e.data as BackendDeploy, filters));
+  return { isOwn, hasSeveral: shown.size > 1 };
+}
+
+const OF_BACKEND = "backend.deployed";
+const METHODS = ["GET", "POST", "PUT", "PATCH", "DELETE"];
+
+/** Whether a chart with some filters has requests that reach a deployed backend. */
+function isCalled({ backend, hosts = [], endpoints = [], more_endpoints: more }: BackendDeploy, s: Search): boolean {
+  // A stock KrakenD counts a host without its port.
+  const names = [backend, ...hosts.flatMap((host) => [host, `host:${host}`, host.replace(/:\d+$/, "")])];
+  const admitsBackend = s.backend
+    ? names.some((name) => admits(s, "backend", name))
+    : admits(s, "backend", backend) && (hosts.length === 0 || hosts.some((host) => admits(s, "backend", host)));
+  // An endpoint without a method stands for all.
+  const admitsRoute = ({ method, route }: ReturnType<typeof splitEndpoint>): boolean =>
+    (method ? [method] : METHODS).some((m) => admitsEndpoint(s, { method: m, route }));
+  const isOfAll = endpoints.length === 0 && !s.route && !s.route_prefix;
+  return admitsBackend && (isOfAll || !!more || endpoints.map(splitEndpoint).some(admitsRoute));
 }
 
 /** The label and the target of the mark of an event, if it is one of a deploy. */
 export function markOf(e: Event, namesService = false): { label?: string; href?: string } {
+  if (e.kind === OF_BACKEND) {
+    const { backend, version } = e.data as BackendDeploy;
+    return { href: deployHref(e.id), label: `${namesService ? `${e.display_name}: ` : ""}${backend} ${version}` };
+  }
   if (!e.kind.startsWith("deploy.")) return {};
   const d = (e.data ?? {}) as Deploy;
   const href = deployHref(d.id ?? e.id);

@@ -327,6 +327,7 @@ export function needs(s: NeedsOf): Need[] {
       return [each(deploysPath(w, scope), 5000), ...picker, ...(may(me, "operator") ? [each(scoped(rolloutsPath, scope), 5000)] : [])];
     case "deploy": {
       const d = loaded(data, deployPath(id)).body;
+      if (d?.of_backend) return [each(deployPath(id), d.of_backend.traffic?.final ? 0 : 5000)];
       const every = d?.result ? 0 : 5000;
       return [each(deployPath(id), d?.aftermath?.state === "bad" ? 5000 : every), ...(d && mayReadRequests(me) ? [each(examplesPath(d), every)] : [])];
     }

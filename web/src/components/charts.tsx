@@ -142,7 +142,7 @@ export function Chart({ title, legend, above, children }: { title: string; legen
 }
 
 /** Events drawn as lines: what changes the fleet. At most MOST_MARKS, the newest. */
-const MARKED = /^(rollout|node|license|revision|group)\.|^deploy\.(started|restarted|failed)$/;
+const MARKED = /^(rollout|node|license|revision|group)\.|^deploy\.(started|restarted|failed)$|^backend\.deployed$/;
 const MOST_MARKS = 60;
 
 /** A chart of one service has only its own marks. In any other, a label names its service if there are several. */

@@ -27,13 +27,17 @@ import { between, parseTime, plural } from "../format";
 import { requestsHref, SAME_TIME, trafficHref, viewHref } from "../links";
 import { scopeOfGroups } from "../members";
 import { managerNow, type Store, useData, useStore } from "../store";
+import { BackendDeployReport } from "./backenddeploy";
 
 export function DeployPage({ store, id }: { store: Store; id: string }) {
   const got = useData(store, deployPath(id));
   if (got.status === 404) return <Gone what="deploy" id={id} loading={false} href="/deploys" all="All deploys" />;
+  const d = got.body;
+  const now = managerNow(store.state, Date.now());
   return (
-    <Pending what="The deploy" state={got.state} problem={got.problem} has={got.body !== undefined}>
-      {got.body && <Report store={store} d={got.body} now={managerNow(store.state, Date.now())} />}
+    <Pending what="The deploy" state={got.state} problem={got.problem} has={d !== undefined}>
+      {d?.of_backend && <BackendDeployReport store={store} d={d} of={d.of_backend} now={now} />}
+      {d && !d.of_backend && <Report store={store} d={d} now={now} />}
     </Pending>
   );
 }

@@ -1,4 +1,4 @@
-// The deploys of unmanaged gateways and the rollouts of nodes, in one list.
+// The deploys of unmanaged gateways and of backends, and the rollouts of nodes, in one list.
 
 import type { ComponentChildren } from "preact";
 import { may } from "../access";
@@ -40,9 +40,9 @@ function rowOfDeploy(d: Deploy): Row {
     started: Date.parse(d.started),
     of: d.display_name ?? d.service,
     change: changeOf(d),
-    state: d.result ?? "pending",
+    state: d.of_backend ? "not judged" : (d.result ?? "pending"),
     verdict: <DeployVerdict d={d} />,
-    reason: (d.reason ?? "") + followUp + notices + aftermath,
+    reason: (d.of_backend?.traffic?.text ?? d.reason ?? "") + followUp + notices + aftermath,
   };
 }
 
@@ -98,7 +98,7 @@ export function DeploysPage({ store }: { store: Store }) {
           id={(r) => r.href}
           testid={(r) => r.testid}
           href={(r) => r.href}
-          empty="No deploy in this time. One shows when a gateway reports a new service_version, or replaces another process."
+          empty="No deploy in this time. One shows when a gateway reports a new service_version, or replaces another process. Those of backends come from their traces, or from binnacle deploys record."
         />
       </Pending>
       {deploys.body?.items.length === MAX_DEPLOYS && (

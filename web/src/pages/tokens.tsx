@@ -131,7 +131,7 @@ function ends(t: Token, now: number) {
 const KINDS = { join: "Managed gateways that join", api: "The API and the page" };
 const LIVES = { "1h": "1 hour", "1d": "1 day", "30d": "30 days", "1y": "1 year", "0s": "never" };
 const ROLES = ["nobody", "viewer", "operator", "admin"];
-const RIGHTS = ["traces:read", "consumers:read", "otlp:write", "jwt:revoke"];
+const RIGHTS = ["traces:read", "consumers:read", "otlp:write", "jwt:revoke", "deploys:record"];
 const NEW_TOKEN = {
   name: "", life: "1d",
   group: "", uses: "1", nodes: "long",
