@@ -107,6 +107,7 @@ var unlisted = map[string][]string{
 		"/v1/alert-settings", "/v1/receivers", "/v1/settings", "/v1/setup", "/v1/tokens",
 	},
 	"it is computed once for all viewers":        {"/v1/activity/stream", "/v1/overview"},
+	"a backend has its name in all services":     {"/v1/backend-names"},
 	"its matchers name the services":             {"/v1/silences/preview"},
 	"it names the one pool of a load balancer":   {"/v1/discovery/http_sd", "/v1/discovery/traefik"},
 	"it is about the one group that is deployed": {"/v1/deploys/presence"},

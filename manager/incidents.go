@@ -34,6 +34,11 @@ func (m *Manager) scanner() requests.Scanner {
 	return requests.Scanner{Store: m.traceStore(), Declarations: m.senders.Groups}
 }
 
+// knownBackends returns those that the caller of ctx may know of.
+func (m *Manager) knownBackends(ctx context.Context) []string {
+	return m.operatorAPI.Catalog().Known(ctx).Backends()
+}
+
 // spares reports whether a rollout changes only other endpoints than some. It may change any if its
 // revisions cannot be compared.
 func (m *Manager) spares(ctx context.Context, r *api.Rollout, harmed []api.IncidentEndpoint) bool {

@@ -53,20 +53,21 @@ type contest struct {
 
 func contests() map[string]contest {
 	const (
-		version    = `"version":"(\w+)"`
-		config     = "/v1/groups/default"
-		endpoint   = config + `/endpoints/GET/a {"backend": [{"url_pattern": "/SERIAL"}]}`
-		file       = `{"version": 3, "name": "SERIAL", "host": ["http://127.0.0.1:8080"]}`
-		sources    = `{"main": "main.tmpl", "files": {"main.tmpl": "{\"version\": 3, \"name\": \"SERIAL\"}"}}`
-		receiver   = `/v1/receivers/ops {"url": "http://WATCHDOG/s3cretSERIAL", "format": "slack", "services": ["shopSERIAL"]}`
-		objective  = `PUT /v1/objectives {"group": "payments", "target": 99.SERIAL}`
-		gateway    = `PUT /v1/senders/declarations/edge {"group": "edgeSERIAL"}`
-		git        = `PUT /v1/groups/other/git {"url": "https://git.example/SERIAL"}`
-		preview    = "/v1/groups/other/require-preview"
-		ack        = "/v1/incidents/1/acknowledgement"
-		heartbeat  = `PATCH /v1/alert-settings {"heartbeat_url": "http://WATCHDOG/s3cretSERIAL"}`
-		rendered   = `POST /v1/groups/rendered/revisions {"config": "{\"version\": 3, \"name\": \"SERIAL\"}", "sources": ` + sources + "}"
-		newRollout = `PATCH /v1/groups/payments/config?rollout=steps {"name": "SERIAL"}`
+		version     = `"version":"(\w+)"`
+		config      = "/v1/groups/default"
+		endpoint    = config + `/endpoints/GET/a {"backend": [{"url_pattern": "/SERIAL"}]}`
+		file        = `{"version": 3, "name": "SERIAL", "host": ["http://127.0.0.1:8080"]}`
+		sources     = `{"main": "main.tmpl", "files": {"main.tmpl": "{\"version\": 3, \"name\": \"SERIAL\"}"}}`
+		receiver    = `/v1/receivers/ops {"url": "http://WATCHDOG/s3cretSERIAL", "format": "slack", "services": ["shopSERIAL"]}`
+		objective   = `PUT /v1/objectives {"group": "payments", "target": 99.SERIAL}`
+		gateway     = `PUT /v1/senders/declarations/edge {"group": "edgeSERIAL"}`
+		git         = `PUT /v1/groups/other/git {"url": "https://git.example/SERIAL"}`
+		backendName = `PUT /v1/backend-names/cart {"hosts": ["cart-SERIAL"]}`
+		preview     = "/v1/groups/other/require-preview"
+		ack         = "/v1/incidents/1/acknowledgement"
+		heartbeat   = `PATCH /v1/alert-settings {"heartbeat_url": "http://WATCHDOG/s3cretSERIAL"}`
+		rendered    = `POST /v1/groups/rendered/revisions {"config": "{\"version\": 3, \"name\": \"SERIAL\"}", "sources": ` + sources + "}"
+		newRollout  = `PATCH /v1/groups/payments/config?rollout=steps {"name": "SERIAL"}`
 	)
 	onConfig := func(bob string, before ...string) contest {
 		return contest{before: before, read: config + "/config", ann: "PUT " + endpoint, bob: bob, told: "GET /a"}
@@ -79,6 +80,9 @@ func contests() map[string]contest {
 	}
 	onGateway := func(bob string) contest {
 		return contest{read: "/v1/senders", version: version, ann: gateway, bob: bob, told: "edge"}
+	}
+	onBackendName := func(bob string) contest {
+		return contest{read: "/v1/backend-names", version: version, ann: backendName, bob: bob, told: "cart-"}
 	}
 	onSettings := func(bob string) contest {
 		return contest{read: "/v1/groups", version: `"settings_version":"(\w+)"`, ann: git, bob: bob, told: "git.example"}
@@ -106,6 +110,7 @@ func contests() map[string]contest {
 		"changeReceiver": onReceiver("PUT " + receiver), "removeReceiver": onReceiver("DELETE /v1/receivers/ops"),
 		"setObjective": onObjective(objective), "deleteObjective": onObjective("DELETE /v1/objectives?group=payments&name=service"),
 		"declareGateway": onGateway(gateway), "undeclareGateway": onGateway("DELETE /v1/senders/declarations/edge"),
+		"setBackendName": onBackendName(backendName), "deleteBackendName": onBackendName("DELETE /v1/backend-names/cart"),
 		"setGit": onSettings(git), "unsetGit": onSettings("DELETE /v1/groups/other/git"),
 		"requirePreview": onSettings("PUT " + preview), "unrequirePreview": onSettings("DELETE " + preview),
 		"acknowledgeIncident": onAcknowledgement("POST " + ack + " {}"), "unacknowledgeIncident": onAcknowledgement("DELETE " + ack),

@@ -18,9 +18,10 @@ func newBackends(conn *connection) *cobra.Command {
 	var selected selection
 	cmd := &cobra.Command{
 		Use:   "backends",
-		Short: "List the backends that gateways call; show one",
-		Long:  "Backends lists the backends with their calls. `binnacle incidents --backend NAME` says how often one was down.",
-		Args:  noArgs,
+		Short: "List the backends that gateways call; show or name one",
+		Long: "Backends lists the backends with their calls. A service with several hosts has a row for their sum, and\n" +
+			"theirs below it. `binnacle incidents --backend NAME` says how often one was down.",
+		Args: noArgs,
 		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
 			return conn.showLive(ctx, cmd, c, &selected, api.ByBackend, within, func(selecting *api.Client) error {
 				bs, err := selecting.Backends(ctx)
@@ -33,7 +34,7 @@ func newBackends(conn *connection) *cobra.Command {
 	}
 	within.register(cmd.Flags(), "")
 	selected.register(cmd.Flags())
-	cmd.AddCommand(newBackendsShow(conn))
+	cmd.AddCommand(newBackendsShow(conn), newBackendNames(conn), newBackendsName(conn), newBackendsUnname(conn))
 	return conn.watchable(cmd)
 }
 
@@ -44,7 +45,7 @@ func printBackends(w io.Writer, bs []api.Backend) {
 		head += "\tSERVICE"
 	}
 	fmt.Fprintln(w, head)
-	for _, b := range bs {
+	for _, b := range underNames(bs) {
 		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%d", b.ID, rate(b.Activity), ratio(b.Activity), quantile(b.Activity, 50), p99(b.Activity), total(b.Activity), b.Callers)
 		if named {
 			printf(w, "\t%s", cmp.Or(b.Service, dash))
@@ -57,11 +58,14 @@ func newBackendsShow(conn *connection) *cobra.Command {
 	var within rangeFlags
 	var selected selection
 	cmd := &cobra.Command{
-		Use: "show BACKEND", Short: "Show a backend's traffic by node and endpoint, and why calls fail", Args: exactArgs(1),
+		Use: "show BACKEND", Short: "Show a backend's traffic by host, or by node and endpoint, and why calls fail", Args: exactArgs(1),
 		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
-			id, err := backendID(ctx, c, args[0])
+			id, isCounted, err := backendOrName(ctx, c, args[0])
 			if err != nil {
 				return err
+			}
+			if !isCounted {
+				return conn.showHosts(ctx, cmd, c, api.TrafficQuery{Backend: id, Filters: selected.filters()}, within)
 			}
 			b, err := c.Selecting(selected.filters(), reportOnce(io.Discard)).Backend(ctx, id) // The traffic has the notices too.
 			if err != nil {

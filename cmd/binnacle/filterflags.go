@@ -106,7 +106,7 @@ func resolveName(ctx context.Context, c *api.Client, name, value string) (string
 		id, err := pastNodeID(ctx, c, value)
 		return string(id), err
 	case name == filter.Backend && !strings.Contains(value, ":"):
-		id, err := backendID(ctx, c, value)
+		id, _, err := backendOrName(ctx, c, value)
 		return string(id), err
 	}
 	return value, nil

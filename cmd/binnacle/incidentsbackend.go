@@ -12,6 +12,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/report/words"
@@ -42,23 +43,34 @@ func (conn *connection) showOutages(ctx context.Context, cmd *cobra.Command, c *
 	if err != nil {
 		return err
 	}
-	isMeant := func(id binnacle.BackendID) bool {
-		host, _ := id.Split()
-		return string(id) == typed || host == typed
-	}
+	b := askedBackend{typed: typed}
 	var known []string
-	var ofBackend []api.TrafficRow
 	for _, row := range calls.Rows {
 		known = append(known, string(row.Backend))
-		if isMeant(row.Backend) || row.Service == typed {
-			ofBackend = append(ofBackend, row)
+		if b.isMeant(row.Backend) || row.Service == typed {
+			b.rows = append(b.rows, row)
 		}
 	}
-	isBackend := func(id binnacle.BackendID) bool {
-		return isMeant(id) || slices.ContainsFunc(ofBackend, func(row api.TrafficRow) bool { return row.Backend == id })
+	if !slices.ContainsFunc(b.rows, func(row api.TrafficRow) bool { return b.isMeant(row.Backend) }) {
+		resolved, err := c.Traffic(ctx, api.TrafficQuery{By: api.ByBackend, Backend: binnacle.BackendID(typed), Since: since, Until: until, Brief: true, Filters: of})
+		if err != nil {
+			return err
+		}
+		b.take(resolved)
 	}
-	list = slices.DeleteFunc(list, func(in api.Incident) bool { return !slices.ContainsFunc(in.AllBackends(), isBackend) })
-	if len(list) == 0 && len(ofBackend) == 0 { // No incidents would look like good news.
+	var undecided int
+	list = slices.DeleteFunc(list, func(in api.Incident) bool {
+		isOwn := len(b.episodesIn([]api.Incident{in})) > 0
+		if !isOwn && b.mayBeIn(in) {
+			undecided++
+		}
+		return !isOwn
+	})
+	if undecided > 0 {
+		const text = "warning: this leaves out %s of its host, in which spans blame no single port; `binnacle incidents --backend %s` lists all\n"
+		printf(cmd.ErrOrStderr(), text, words.Count(undecided, "incident"), b.shared[0])
+	}
+	if len(list) == 0 && len(b.rows) == 0 && len(b.shared) == 0 { // No incidents would look like good news.
 		const mostNames = 10
 		return usageError{fmt.Errorf("no gateway has called the backend %q in this range; the busiest are: %s", typed, cmp.Or(words.And(known[:min(len(known), mostNames)]), "none"))}
 	}
@@ -67,8 +79,12 @@ func (conn *connection) showOutages(ctx context.Context, cmd *cobra.Command, c *
 		if calls.DataSince.After(since) {
 			since = calls.DataSince
 		}
-		printf(w, "From %s to %s, the backend %s %s\n", clock(since), clock(end), typed, outagesOf(episodesAt(list, isBackend), since, end))
-		printFailedCalls(w, ofBackend)
+		printf(w, "From %s to %s, the backend %s %s\n", clock(since), clock(end), typed, outagesOf(b.episodesIn(list), since, end))
+		if len(b.shared) == 0 {
+			printFailedCalls(w, b.rows)
+		} else {
+			printf(w, "A stock KrakenD counts its calls together with those to other ports of %s.\n", b.shared[0])
+		}
 		if len(list) > 0 {
 			fmt.Fprintln(w)
 			printIncidents(w, list, since, until)
@@ -127,15 +143,68 @@ func printFailedCalls(w io.Writer, rows []api.TrafficRow) {
 	}
 }
 
-// episodesAt returns the episodes of some incidents in the form of incidents, apart from those of other backends.
-func episodesAt(list []api.Incident, isBackend func(binnacle.BackendID) bool) (own []api.Incident) {
+// An askedBackend is a name, a host or a port, with what the manager knows of it.
+type askedBackend struct {
+	typed string
+	// rows has the calls of the hosts that are wholly its own, and addresses has its ports.
+	rows      []api.TrafficRow
+	addresses []string
+	// shared has the hosts whose counts have other ports too.
+	shared []binnacle.BackendID
+}
+
+// take reads the traffic of a filter with the typed value.
+func (b *askedBackend) take(list api.TrafficList) {
+	var isMerged bool
+	for _, n := range list.Notices {
+		if n.Parameter == filter.Backend {
+			b.addresses = append(b.addresses, n.Matches...)
+			isMerged = isMerged || n.Kind == api.NoticeMergedPorts
+		}
+	}
+	b.rows = nil
+	for _, row := range list.Rows {
+		if isMerged && !slices.Contains(b.addresses, string(row.Backend)) {
+			b.shared = append(b.shared, row.Backend)
+		} else {
+			b.rows = append(b.rows, row)
+		}
+	}
+}
+
+func (b *askedBackend) isMeant(id binnacle.BackendID) bool {
+	host, _ := id.Split()
+	return string(id) == b.typed || host == b.typed
+}
+
+func (b *askedBackend) has(id binnacle.BackendID) bool {
+	isCounted := slices.ContainsFunc(b.rows, func(row api.TrafficRow) bool { return row.Backend == id })
+	return isCounted || b.isMeant(id) || slices.Contains(b.addresses, string(id))
+}
+
+func (b *askedBackend) isBlamed(backends []binnacle.BackendID, address binnacle.BackendID) bool {
+	return slices.ContainsFunc(backends, b.has) || b.has(address)
+}
+
+// mayBeIn reports whether an incident blames a shared host without naming a port.
+func (b *askedBackend) mayBeIn(in api.Incident) bool {
+	isShared := func(id binnacle.BackendID) bool { return slices.Contains(b.shared, id) }
+	return slices.ContainsFunc(in.Episodes, func(e api.IncidentEpisode) bool {
+		return e.BackendAddress == "" && slices.ContainsFunc(e.Backends, isShared)
+	})
+}
+
+// episodesIn returns the episodes of some incidents in the form of incidents, apart from those of other backends.
+func (b *askedBackend) episodesIn(list []api.Incident) (own []api.Incident) {
 	for _, in := range list {
 		if len(in.Episodes) <= 1 {
-			own = append(own, in)
+			if b.isBlamed(in.AllBackends(), in.BackendAddress) {
+				own = append(own, in)
+			}
 			continue
 		}
 		for _, e := range in.Episodes {
-			if slices.ContainsFunc(e.Backends, isBackend) {
+			if b.isBlamed(e.Backends, e.BackendAddress) {
 				own = append(own, api.Incident{Kind: e.Kind, Reason: e.Reason, Since: e.Since, Until: e.Until, Returns: in.Returns})
 				in.Returns = 0
 			}

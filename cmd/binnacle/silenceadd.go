@@ -24,7 +24,8 @@ const silenceAddHelp = `Add silences what all matchers match. A matcher is NAME=
   service, environment   as binnacle services lists them
   endpoint               such as /checkout, 'POST /checkout' or '/admin/*'
   kind                   failing, slow, no_traffic or burn
-  backend, node, group, incident_id
+  backend                a name, a host, or a host and port
+  node, group, incident_id
   a label of an alert, such as alertname or severity
 
 A silence must fit all of an incident, so harm that spreads beyond it is told. The history goes on, and a

@@ -98,6 +98,7 @@ func wickedManager(t *testing.T, refuses bool) string {
 		"/v1/me": filled[api.Me](), "/v1/cluster": filled[api.Cluster](), "/v1/nodes": list[api.Node](), "/v1/nodes/{id}": filled[api.Node](),
 		"/v1/nodes/{id}/{action}": filled[api.RevokedNode](), "/v1/activity": filled[api.ActivityList](),
 		"/v1/backends": list[api.Backend](), "/v1/backends/{id}": filled[api.Backend](), "/v1/discovery/http_sd": filled[[]api.TargetGroup](),
+		"/v1/backend-names": list[api.BackendName](), "/v1/backend-names/{name}": filled[api.BackendName](),
 		"/v1/events": list[api.Event](), "/v1/license": filled[api.License](), "/v1/license/simulate": filled[api.Simulation](),
 		"/v1/groups": list[api.Group](), "GET /v1/groups/{g}/revisions": list[api.Revision](), "POST /v1/groups/{g}/revisions": filled[api.CreatedRevision](),
 		"/v1/groups/{g}/revisions/{n}": filled[api.Revision](), "/v1/groups/{g}/diff": diff, "/v1/groups/{g}/tries": filled[api.TryResult](), "/v1/groups/{g}/{action}": filled[api.Rollout](),

@@ -12,14 +12,14 @@ import (
 )
 
 // trafficDimensions are what traffic can be grouped by.
-var trafficDimensions = []string{"endpoint", "cluster", "service", "group", "node", "revision", "backend", "consumer", "status", "reason"}
+var trafficDimensions = []string{"endpoint", "cluster", "service", "group", "node", "revision", "backend", "backend_name", "consumer", "status", "reason"}
 
 // singularKeys returns a list such as "nodes,statuses" in the singular. Unknown words stay.
 func singularKeys(list string) string {
 	keys := strings.Split(list, ",")
 	for i, key := range keys {
 		for _, name := range trafficDimensions {
-			if slices.Contains([]string{name, name + "s", name + "es"}, strings.TrimSpace(key)) {
+			if slices.Contains([]string{name, name + "s", name + "es"}, strings.ReplaceAll(strings.TrimSpace(key), "-", "_")) {
 				keys[i] = name
 			}
 		}
@@ -44,7 +44,7 @@ func keyColumns(by api.ActivityBy) []string {
 	for key := range strings.SplitSeq(string(by), ",") {
 		headings, known := activityBy[api.ActivityBy(key)]
 		if !known {
-			headings = strings.ToUpper(key)
+			headings = strings.ToUpper(strings.TrimSuffix(key, "_name"))
 		}
 		for heading := range strings.FieldsSeq(headings) {
 			if !slices.Contains(columns, heading) {

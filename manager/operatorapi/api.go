@@ -27,6 +27,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/clients/credentiallists"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/fleet/overview"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/requests"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
@@ -67,6 +68,8 @@ type Options struct {
 	Credentials *credentiallists.Lists
 	// Senders has the declared gateways; nil means that there are none.
 	Senders *senders.Service
+	// BackendNames has the names of backends; nil means that there are none.
+	BackendNames *backendnames.Store
 	// Grafana is the address of the first dashboard, or empty.
 	Grafana string
 	// Notice is the line above every view of the page, or empty.

@@ -46,11 +46,12 @@ func (a *API) addCore() {
 	incidents := incident.API{Incidents: a.Incidents, History: a.History, Marked: a.Silences.Marked}
 	a.catalog = &filters.Catalog{
 		Metrics: a.Telemetry, Configs: a.Rollout, Consumers: a.Consumers, Keys: a.Credentials, Services: a.Senders.Directory,
-		Nodes: func() []api.Node { return view.All(time.Now(), feature.ShortWindow) },
+		BackendNames: a.BackendNames,
+		Nodes:        func() []api.Node { return view.All(time.Now(), feature.ShortWindow) },
 	}
 	counts := traffic.API{
 		Reader:  traffic.Reader{Metrics: a.Telemetry, Recent: new(tally.Recent), Settled: new(tally.Settled), Unreplicated: a.Replication.MissingCounts, NodeName: a.nodeName},
-		Catalog: a.catalog, Services: view.Services, ServiceAt: a.Senders.ServiceAt, Fleet: a.Senders.Fleet,
+		Catalog: a.catalog, Services: view.Services, Names: a.BackendNames, Fleet: a.Senders.Fleet,
 	}
 	a.counts = counts
 	a.overview = overview.API{
@@ -67,7 +68,7 @@ func (a *API) addCore() {
 		nodes.API{View: view, Drop: a.Drop}.Feature(),
 		discovery.API{Registry: a.Registry, Rollout: a.Rollout}.Feature(),
 		license.API{Keeper: a.Keeper, Nodes: view, Traffic: a.Telemetry}.Feature(),
-		live.API{Activity: a.Activity, ServiceAt: a.Senders.ServiceAt}.Feature(),
+		live.API{Activity: a.Activity, ServiceAt: a.BackendNames.NameOf}.Feature(),
 		counts.Feature(),
 		requests.API{
 			TraceStore: a.TraceStore, Declarations: a.Senders.Groups, Catalog: a.catalog, Fleet: a.Senders.Fleet, UserHeader: a.UserHeader,

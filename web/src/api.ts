@@ -409,6 +409,29 @@ export interface BackendList {
   notices?: QueryNotice[];
 }
 
+/** BackendName is a service that gateways call, with the hosts at which it answers. */
+export interface BackendName {
+  name: string;
+  hosts: NamedHost[] | null;
+  /** `warnings` name the hosts that no gateway calls, and say what else keeps the name from holding. */
+  warnings?: string[];
+  /** `version` changes with the hosts that the team has given. It is empty if there are none. Send it as If-Match. */
+  version?: string;
+}
+
+/** A list of BackendName objects. */
+export interface BackendNameList {
+  items: BackendName[];
+  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
+  notices?: QueryNotice[];
+}
+
+/** BackendNameRequest is the body of PUT /v1/backend-names/{name}. */
+export interface BackendNameRequest {
+  /** `hosts` replaces those that the team has given. Each is HOST, HOST:PORT or a URL. */
+  hosts: string[] | null;
+}
+
 /** BeginLogin is the body of POST /v1/login/device. */
 export interface BeginLogin {
   /** `challenge` is the SHA-256, in base64url, of a secret that only this caller has. */
@@ -2191,6 +2214,22 @@ export interface MissingNode {
   id: string;
   name: string;
   cause: string;
+}
+
+/** NameSource says where the name of a host comes from. */
+export type NameSource = "team" | "traces";
+
+/** NamedHost is an address at which a service answers. */
+export interface NamedHost {
+  /** `host` stands for all its ports if it has none. */
+  host: string;
+  source: NameSource;
+  /** `traced_name` is the name that traces give to the host, if the team has given another. */
+  traced_name?: string;
+  /** `counted_as` is the host without its port, if a stock KrakenD counts its calls. */
+  counted_as?: string;
+  /** `shared` says that those counts also have the calls to other services. */
+  shared?: boolean;
 }
 
 /** NewAPIKey is the body of POST /v1/groups/{group}/api-keys. */

@@ -191,6 +191,7 @@ func (s *Service) openSilences(ctx context.Context) (err error) {
 		Account:  func(a api.Alert) (api.Incident, bool) { return s.fixed.Places(a) },
 		Services: s.directory.get,
 		Known:    func(ctx context.Context) filters.Known { return s.API.Catalog().Known(ctx) },
+		Backends: s.o.Pipeline.BackendNames,
 		Interval: s.intervalOf,
 		Cluster:  s.o.Cluster,
 		Log:      s.o.Receivers.Log.With("component", "alerts"),
@@ -234,6 +235,7 @@ func (s *Service) openStatus() {
 	o.Traces = p.Traces
 	o.Activity = p.Activity
 	o.Senders = p.Senders
+	o.BackendNames = p.BackendNames
 	o.Notifier = s.Notifier
 	o.Silences = s.Silences
 	o.Objectives = s.o.Objectives

@@ -240,7 +240,7 @@ func (m *manager) openObjectives(ctx context.Context) *consumers.Store {
 }
 
 func (m *manager) catalog() *filters.Catalog {
-	return &filters.Catalog{Metrics: m.telemetry, Services: m.pipeline.Senders.Directory}
+	return &filters.Catalog{Metrics: m.telemetry, Services: m.pipeline.Senders.Directory, BackendNames: m.pipeline.BackendNames}
 }
 
 // openOnCall opens the incidents, the status, the rules and the receivers with their default settings.
@@ -334,14 +334,14 @@ func (m *manager) noteFault(format string, args ...any) {
 func (m *manager) addRoutes() {
 	m.routes = http.NewServeMux()
 	m.routes.Handle("/prometheus/", m.view.Metrics.Handler("/prometheus/api/v1"))
-	serviceAt := m.view.Senders.ServiceAt
+	names := m.pipeline.BackendNames
 	named := func(name string) feature.Feature {
 		return m.api.Features()[slices.IndexFunc(m.api.Features(), func(f feature.Feature) bool { return f.Name == name })]
 	}
 	for _, f := range []feature.Feature{
 		named("overview"), named("deploys"), named("weekly message"),
-		traffic.API{Reader: traffic.Reader{Metrics: m.telemetry, Recent: new(tally.Recent)}, Catalog: m.catalog(), Services: m.view.Services, ServiceAt: serviceAt}.Feature(),
-		live.API{Activity: m.view.Activity, ServiceAt: serviceAt}.Feature(),
+		traffic.API{Reader: traffic.Reader{Metrics: m.telemetry, Recent: new(tally.Recent)}, Catalog: m.catalog(), Services: m.view.Services, Names: names}.Feature(),
+		live.API{Activity: m.view.Activity, ServiceAt: names.NameOf}.Feature(),
 		nodes.API{View: m.view}.Feature(),
 		m.objectives.Feature(),
 		incident.API{Incidents: m.incidents, Marked: func(all ...api.Incident) []api.Incident { return all }}.Feature(),

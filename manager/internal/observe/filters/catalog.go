@@ -16,6 +16,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/schema/krakendfile/endpoints"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/credentiallists"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 )
 
 // A Catalog knows the values that filters can name: those of the stored traffic, and those that are
@@ -23,11 +24,12 @@ import (
 type Catalog struct {
 	Metrics tally.Metrics
 	// Nodes returns the enrolled nodes and the other senders.
-	Nodes     func() []api.Node
-	Services  func() services.Directory
-	Configs   Configs
-	Consumers *consumers.Store
-	Keys      *credentiallists.Lists
+	Nodes        func() []api.Node
+	Services     func() services.Directory
+	Configs      Configs
+	Consumers    *consumers.Store
+	Keys         *credentiallists.Lists
+	BackendNames *backendnames.Store
 
 	mu     sync.Mutex // guards parsed
 	parsed map[binnacle.Group]*config

@@ -38,7 +38,7 @@ var Params = slices.Concat(
 	feature.Filter(filter.Method, "HTTP methods"),
 	feature.Filter(filter.Route, "endpoints, such as /users/{id} or GET /users/{id}. A concrete path or a URL finds its endpoint"),
 	feature.Filter(filter.RoutePrefix, "the endpoints whose route begins with a text, in addition to those of route. It may begin with a method"),
-	feature.Filter(filter.Backend, "backends by host and port"),
+	feature.Filter(filter.Backend, "backends by name, or by host and port. Write host:HOST for a host that is spelled like the name of its service"),
 	feature.Filter(filter.StatusCode, "status codes such as 401, or classes such as 5xx"),
 	feature.Filter(filter.Reason, "failures by the reasons that /v1/reasons lists"),
 	feature.Filter(filter.Consumer, "verified consumers by name. It needs the rights of GET /v1/consumers"),

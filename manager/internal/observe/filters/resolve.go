@@ -29,6 +29,7 @@ type resolver struct {
 	caller       access.Principal
 	reader       tally.Reader
 	since, until time.Time
+	readsCounts  bool
 
 	suggestions int
 	// failed says that some source of names could not be read. That does not fail the request, whose own
@@ -41,17 +42,27 @@ type resolver struct {
 //
 // An interpreted value also stays, because a store may have it although the catalog does not.
 func (c *Catalog) Resolve(ctx context.Context, typed Typed, since, until time.Time) (api.Filters, []api.QueryNotice) {
+	return c.newResolver(ctx, since, until).resolve(typed)
+}
+
+// ResolveForCounts is Resolve for a query of the counts, in which a stock KrakenD has no ports.
+func (c *Catalog) ResolveForCounts(ctx context.Context, typed Typed, since, until time.Time) (api.Filters, []api.QueryNotice) {
 	r := c.newResolver(ctx, since, until)
+	r.readsCounts = true
+	return r.resolve(typed)
+}
+
+func (r *resolver) resolve(typed Typed) (api.Filters, []api.QueryNotice) {
 	r.Typed = typed
 	checkStored(r, r.Node, r.nodes())
 	checkStored(r, r.Method, r.methods())
-	checkStored(r, r.Backend, r.backends())
+	r.resolveBackends()
 	checkStored(r, r.Reason, r.reasons())
 	r.resolveRoutes()
-	if c.Configs != nil {
+	if r.Configs != nil {
 		check(r, filter.Revision, r.Revision, r.hasRevision, func() []string { return nil })
 	}
-	if c.Consumers != nil {
+	if r.Consumers != nil {
 		check(r, filter.Consumer, r.Consumer, r.hasCalled, r.consumerNames)
 	}
 	return r.Encoded, r.Notices

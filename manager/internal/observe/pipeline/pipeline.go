@@ -142,7 +142,6 @@ func Open(ctx context.Context, o Options) (_ *Pipeline, err error) {
 	if p.BackendNames, err = backendnames.Open(ctx, o.State, o.Log); err != nil {
 		return nil, err
 	}
-	p.Senders.NameBackends(p.BackendNames.NameOf)
 	var remote Remote
 	if o.OpenRemote != nil {
 		if remote, err = o.OpenRemote(p); err != nil {

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -57,7 +56,6 @@ type Service struct {
 	retiring       sync.Mutex                 // orders changes of expected
 	expected       *mirror.Map[source]        // by source.key
 	storedServices *mirror.Map[storedService] // by gatewayService.key
-	backends       atomic.Pointer[func(binnacle.BackendID) string]
 
 	mu            sync.Mutex // guards the rest
 	nodes, others map[senderID]*sender

@@ -26,7 +26,7 @@ const (
 )
 
 var peaksParams = append([]spec.Param{
-	spec.Query("by", spec.Text, "What has a peak of its own: group (the default), cluster, or a list of service, group, node, endpoint and backend, separated by commas."),
+	spec.Query("by", spec.Text, "What has a peak of its own: group (the default), cluster, or a list of service, group, node, endpoint, backend and backend_name, separated by commas."),
 }, selectingParams...)
 
 func (a API) peaksRoute() feature.Route {
@@ -85,9 +85,12 @@ func (r Reader) peaks(ctx context.Context, q api.TrafficQuery) (api.TrafficPeaks
 	edges, minutesSince := peakEdges(reader, timerange.Later(list.Since, first.Truncate(max(reader.Resolution(first), time.Minute))), list.Until)
 	busiest := map[tally.Key]*api.TrafficPeak{}
 	spread := estimatesOf(reader, &asked, list.Since, list.Until)
+	read := newNamedRows(r.names, q.By).merging(func(asked tally.Query, edges []time.Time) ([]tally.Tally, error) {
+		return reader.ReadSteps(ctx, asked, edges)
+	})
 	for from := 0; from < len(edges)-1; from += peakStepsPerRead {
 		some := edges[from:min(from+peakStepsPerRead+1, len(edges))]
-		steps, err := reader.ReadSteps(ctx, asked, some)
+		steps, err := read(asked, some)
 		if err != nil {
 			return api.TrafficPeaks{}, fmt.Errorf("read the traffic by minute: %w", err)
 		}

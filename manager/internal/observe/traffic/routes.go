@@ -19,6 +19,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 )
@@ -29,8 +30,8 @@ type API struct {
 	Catalog *filters.Catalog
 	// Services returns the senders that have roll-ups by node, but are no gateways.
 	Services func() map[binnacle.NodeID]bool
-	// ServiceAt returns the name of a backend, or "".
-	ServiceAt func(binnacle.BackendID) string
+	// Names has those of the backends. It may be nil.
+	Names *backendnames.Store
 	// Fleet returns the gateways. It may be nil.
 	Fleet func() senders.Fleet
 }
@@ -42,7 +43,7 @@ var selectingParams = append([]spec.Param{
 }, filters.Params...)
 
 var trafficParams = append([]spec.Param{
-	spec.Query("by", spec.Text, "What tells rows apart: cluster (the default), or a list of service, group, node, revision, endpoint, backend, status, reason and consumer, separated by commas. A renamed service has one row by service, and several by group."),
+	spec.Query("by", spec.Text, "What tells rows apart: cluster (the default), or a list of service, group, node, revision, endpoint, backend, backend_name, status, reason and consumer, separated by commas. A renamed service has one row by service, and several by group. The hosts of a name have one row by backend_name."),
 	spec.Query("step", spec.Text, "A duration such as 10s or 1d, which also tells rows apart by time."),
 	spec.Query("brief", spec.Boolean, "Lets reasons leave out their nodes, which is much faster over a long range."),
 	spec.Query("idle", spec.Boolean, "Adds the endpoints or consumers that had requests only before the range, with the time of the last one."),
@@ -130,7 +131,7 @@ func search[T any](a API, r *http.Request, params []spec.Param, read func(Reader
 		}
 	}
 	result, err = feature.Search(r, func(ctx context.Context) (T, error) {
-		q.Filters, notices = a.Catalog.Resolve(ctx, typed, q.Since, q.Until)
+		q.Filters, notices = a.Catalog.ResolveForCounts(ctx, typed, q.Since, q.Until)
 		notices = reader.withTracedNotices(notices, q)
 		return read(reader, ctx, q)
 	})
@@ -145,6 +146,7 @@ func (a API) callersReader() Reader {
 	reader := a.Reader
 	reader.services = a.Services()
 	reader.forCaller = true
+	reader.names = a.Names.Directory()
 	reader.directory = a.Catalog.Services
 	if a.Fleet != nil {
 		reader.fleet = a.Fleet()
@@ -178,7 +180,7 @@ func (a API) getTraffic(r *http.Request) (api.TrafficList, error) {
 	hasGroups := namesGroups(list.By)
 	for i := range list.Rows {
 		row := &list.Rows[i]
-		row.Service = a.ServiceAt(row.Backend)
+		row.Service = cmp.Or(row.Service, a.Names.NameOf(row.Backend))
 		if hasGroups && !row.Rest {
 			row.DisplayName = nameOf(row.Group)
 		}

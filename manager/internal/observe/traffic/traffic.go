@@ -23,6 +23,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 )
 
@@ -59,6 +60,7 @@ type Reader struct {
 
 	services       map[binnacle.NodeID]bool // see API.Services
 	fleet          senders.Fleet
+	names          *backendnames.Directory
 	hidesConsumers bool
 	// directory serves the queries by service. It may be nil.
 	directory func() services.Directory
@@ -165,6 +167,8 @@ func (r Reader) readRequests(ctx context.Context, q api.TrafficQuery, asked tall
 	if r.directory != nil && slices.Contains(strings.Split(string(q.By), ","), string(api.ByService)) {
 		read = withHeirs(r.directory().Heirs(), read)
 	}
+	named := newNamedRows(r.names, q.By)
+	read = named.merging(read)
 	var steps []tally.Tally
 	if q.Top == 0 {
 		steps, err = read(asked, edges)
@@ -191,6 +195,7 @@ func (r Reader) readRequests(ctx context.Context, q api.TrafficQuery, asked tall
 		for k, counted := range t.Rows {
 			row := rowOf(k, counted, asked.Calls, edges[i+1].Sub(edges[i]))
 			ranges.setRanges(&row, counted)
+			named.describe(&row)
 			row.Split = splits[k]
 			row.Rest = k == restKey
 			if q.Step != 0 {
@@ -244,7 +249,8 @@ func note(list *table, u api.Unsplit) {
 var dimensions = map[string]tally.By{
 	"cluster": 0, "service": tally.ByGroup, "group": tally.ByGroup,
 	"node": tally.ByNode, "revision": tally.ByGroup | tally.ByRevision, "endpoint": tally.ByGroup | tally.ByEndpoint,
-	"backend": tally.ByBackend, "status": tally.ByStatus, "reason": tally.ByReason, "consumer": tally.ByConsumer,
+	"backend": tally.ByBackend, "backend_name": tally.ByBackend,
+	"status": tally.ByStatus, "reason": tally.ByReason, "consumer": tally.ByConsumer,
 }
 
 func hasConsumers(q *tally.Query) bool { return q.Consumer.Narrows() || q.By&tally.ByConsumer != 0 }
@@ -269,7 +275,7 @@ func queryOf(q api.TrafficQuery) (tally.Query, error) {
 		by, known := dimensions[name]
 		asked.By |= by
 		if !known {
-			return asked, fmt.Errorf("%w: by=%q: want cluster, or a list of service, group, node, revision, endpoint, backend, status, reason and consumer", ErrQuery, q.By)
+			return asked, fmt.Errorf("%w: by=%q: want cluster, or a list of service, group, node, revision, endpoint, backend, backend_name, status, reason and consumer", ErrQuery, q.By)
 		}
 	}
 	if strings.ContainsRune(fmt.Sprintln(asked.Group, asked.Node, asked.Backend, asked.Route), utf8.RuneError) {

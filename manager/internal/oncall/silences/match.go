@@ -99,7 +99,7 @@ func (s *Store) matcherFits(one *silence, m *matcher, sub *subject) bool {
 	label, hasLabel := sub.alert.Labels[m.Name]
 	switch {
 	case m.aspect == "" && m.Name == labelBackend:
-		return fitsAll(m, s.label(sub, m.Name), m.namesBackend)
+		return s.fitsBackends(m, sub)
 	case m.aspect == "":
 		return fitsAll(m, s.label(sub, m.Name), m.positive.Matches)
 	case hasLabel: // It comes from a team's own rule.

@@ -6,14 +6,13 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/paths/routing"
 )
 
-// This file reads the names of services, environments, endpoints, backends and kinds as people type them.
+// This file reads the names of services, environments, endpoints and kinds as people type them.
 
 // These names have a meaning beyond the label of an alert.
 const (
@@ -106,12 +105,6 @@ func (m *matcher) namesKind(kind api.IncidentKind) bool {
 // namesWord leaves other words to literal values, because a pattern could fit them by chance.
 func (m *matcher) namesWord(word string) bool {
 	return m.isLiteral() && strings.EqualFold(m.Value, word)
-}
-
-// namesBackend also takes a host without its port.
-func (m *matcher) namesBackend(id string) bool {
-	host, _ := binnacle.BackendID(id).Split()
-	return m.positive.Matches(id) || (m.isLiteral() && id != "" && m.Value == host)
 }
 
 // choiceOf returns what one matcher of a service or an environment chooses.

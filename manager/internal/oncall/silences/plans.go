@@ -169,6 +169,7 @@ func (s *Store) MarkHeld(whole api.Incident) api.Incident {
 	for i, e := range whole.Episodes {
 		in := whole
 		in.Kind, in.Severity, in.Backends = e.Kind, e.Severity, e.Backends
+		in.BackendAddress = e.BackendAddress
 		in.Endpoints, in.EndpointCount = e.Endpoints, e.EndpointCount
 		lastSeen := cmp.Or(e.Until, time.Now())
 		isHeld := len(s.Held(&in, timerange.Span{Since: lastSeen, Until: lastSeen.Add(1)})) > 0
@@ -192,6 +193,7 @@ func (s *Store) MarkHeld(whole api.Incident) api.Incident {
 // subjectOfHarm returns a subject that has only what in says, and so stays the same after the incident has ended.
 func subjectOfHarm(in *api.Incident) *subject {
 	sub := &subject{alert: alertOf(in), incident: in, isHarm: true, groups: in.Groups, backends: in.Backends}
+	sub.blaming = []api.Incident{{Backends: in.Backends, BackendAddress: in.BackendAddress}}
 	sub.kinds = []api.IncidentKind{in.Kind}
 	if len(in.Endpoints) >= in.EndpointCount {
 		sub.endpoints = in.Endpoints

@@ -28,6 +28,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
 )
 
@@ -51,6 +52,8 @@ type Options struct {
 	// Services returns the services and environments, and Known the other names that the caller of ctx may see.
 	Services func() services.Directory
 	Known    func(ctx context.Context) filters.Known
+	// Backends has their names. It may be nil.
+	Backends *backendnames.Store
 	// Interval returns the time between two exports of a group, or 0 if that is not known.
 	Interval func(binnacle.Group) time.Duration
 	// Cluster is the label "cluster" that alerts get when they are sent.

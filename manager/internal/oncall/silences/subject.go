@@ -24,6 +24,8 @@ type subject struct {
 	endpoints []api.IncidentEndpoint
 	backends  []binnacle.BackendID
 	kinds     []api.IncidentKind
+	// blaming has the incidents that say which ports of those backends fail.
+	blaming []api.Incident
 	// recovered is set for the alert of a fixed rule, which fires for minutes after its harm has ended.
 	recovered time.Time
 }
@@ -41,7 +43,8 @@ func (s *Store) subjectOf(a api.Alert, in *api.Incident) *subject {
 	}
 	switch {
 	case alerting.IsIncidentRule(a.Name()):
-		s.addHarm(sub, []api.Incident{s.whole(in)})
+		sub.blaming = []api.Incident{s.whole(in)}
+		s.addHarm(sub, sub.blaming)
 	case sub.isHarm:
 		s.addHarmOfFixedRule(sub)
 	default:
@@ -71,6 +74,7 @@ func (s *Store) addHarmOfFixedRule(sub *subject) {
 	explanations := slices.DeleteFunc(s.o.History.Current(), func(in api.Incident) bool {
 		return !alerting.IsCovered(sub.alert, []api.Incident{in})
 	})
+	sub.blaming = explanations
 	if account, isKnown := s.o.Account(sub.alert); isKnown {
 		explanations = append(explanations, account)
 	}

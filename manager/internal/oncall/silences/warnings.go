@@ -135,7 +135,7 @@ func (c *check) problemOf(m *matcher) string {
 	case binnacle.LabelGroup:
 		return c.problemOfGroup(m)
 	case labelBackend:
-		return unlessNamed(c.known.Backends(), m.namesBackend, "backend", c.known.Backends())
+		return c.problemOfBackend(m)
 	case labelNode:
 		return unlessNamed(c.known.Nodes(), m.positive.Matches, "node", c.known.Nodes())
 	case "cluster":

@@ -48,6 +48,8 @@ var deeds = map[string]deed{
 	"PUT /v1/senders/declarations/{service}":    {"declare", "declared", "[a service] a gateway"},
 	"DELETE /v1/senders/declarations/{service}": {"stop", "stopped", "counting [a service] as a gateway"},
 	"DELETE /v1/senders/clear-text":             {"forbid", "forbade", "tokens in clear text from public addresses"},
+	"PUT /v1/backend-names/{name}":              {"set", "set", "[a backend name]"},
+	"DELETE /v1/backend-names/{name}":           {"remove", "removed", "[a backend name]"},
 	"POST /v1/deploys/{id}/dismiss":             {"dismiss", "dismissed", "the warning about [a deploy]"},
 
 	"PUT /v1/groups/{group}/config":                       {"replace", "replaced", "the configuration of [a group]"},

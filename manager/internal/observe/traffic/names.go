@@ -1,0 +1,82 @@
+package traffic
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
+)
+
+// namedRows gives the hosts of a backend one row under their name.
+type namedRows struct {
+	// names is nil unless the query is by backend_name.
+	names *backendnames.Directory
+	// hosts has those that were read, by the key of their row.
+	hosts map[binnacle.BackendID]map[binnacle.BackendID]bool
+}
+
+func newNamedRows(names *backendnames.Directory, by api.ActivityBy) namedRows {
+	keys := strings.Split(string(by), ",")
+	if !slices.Contains(keys, string(api.ByBackendName)) || slices.Contains(keys, string(api.ByBackend)) {
+		return namedRows{}
+	}
+	return namedRows{names, map[binnacle.BackendID]map[binnacle.BackendID]bool{}}
+}
+
+// merging returns a function that reads the rows of a name as one.
+func (n namedRows) merging(read readFunc) readFunc {
+	if len(n.names.Names()) == 0 {
+		return read
+	}
+	return func(asked tally.Query, edges []time.Time) ([]tally.Tally, error) {
+		asked.Keep = nil // The kept keys have the names.
+		steps, err := read(asked, edges)
+		keys := n.keysOf(steps)
+		for i, step := range steps {
+			steps[i].Rows = make(map[tally.Key]*tally.Row, len(step.Rows))
+			for k, row := range step.Rows {
+				k.Backend = keys[k.Backend]
+				steps[i].Rows[k] = withRow(steps[i].Rows[k], row)
+			}
+		}
+		return steps, err
+	}
+}
+
+// keysOf returns the key of each host's row, and notes the hosts of each name.
+func (n namedRows) keysOf(steps []tally.Tally) map[binnacle.BackendID]binnacle.BackendID {
+	keys := map[binnacle.BackendID]binnacle.BackendID{}
+	for _, step := range steps {
+		for k := range step.Rows {
+			keys[k.Backend] = k.Backend
+		}
+	}
+	for id := range keys {
+		name := n.names.NameOf(id)
+		key := binnacle.BackendID(name)
+		_, isHost := keys[key]
+		isOtherHost := isHost && n.names.NameOf(key) != name
+		if !n.names.IsPart(id) || !n.names.IsName(name) || isOtherHost {
+			continue
+		}
+		if n.hosts[key] == nil {
+			n.hosts[key] = map[binnacle.BackendID]bool{}
+		}
+		n.hosts[key][id] = true
+		keys[id] = key
+	}
+	return keys
+}
+
+// describe sets the name and the hosts of a row that has several.
+func (n namedRows) describe(row *api.TrafficRow) {
+	if hosts := n.hosts[row.Backend]; hosts != nil {
+		row.Service = string(row.Backend)
+		row.Hosts = slices.Sorted(maps.Keys(hosts))
+	}
+}
