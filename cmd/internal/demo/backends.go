@@ -58,7 +58,7 @@ func startBackends(at func(i int) string, s *scene, receivers []string) (stop fu
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	stop = func() { cancel(); wg.Wait(); _ = spans.Shutdown(ctx) } // the managers are gone by then
-	inner := &backend{addr: "127.0.0.1:0", handler: traced("payments", spans, payments(s))}
+	inner := &backend{addr: "127.0.0.1:0", handler: versionsOfPayments(s, spans)}
 	if err := inner.open(); err != nil {
 		stop()
 		return nil, fmt.Errorf("service payments: %w", err)
@@ -83,7 +83,7 @@ func startBackends(at func(i int) string, s *scene, receivers []string) (stop fu
 	}
 	for i, name := range backendNames {
 		b := backends[name]
-		b.addr, b.handler = at(i), traced(name, spans, b.handler)
+		b.addr, b.handler = at(i), traced(name, "1.0.0", spans, b.handler)
 		if err := b.open(); err != nil {
 			stop()
 			return nil, fmt.Errorf("backend %s: %w", name, err)

@@ -104,7 +104,11 @@ func writeIncident(dir, name string) error {
 
 // scene is the current incident, shared by the backends and the traffic. The zero
 // value plays none.
-type scene struct{ incident atomic.Value }
+type scene struct {
+	incident atomic.Value
+	// release is the index of the version of payments that runs.
+	release atomic.Int32
+}
 
 func (s *scene) is(name string) bool {
 	current, _ := s.incident.Load().(string)

@@ -11,9 +11,24 @@ import (
 	"go.opentelemetry.io/contrib/instrumentation/net/http/otelhttp"
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/codes"
+	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 )
+
+// The releases of payments, as indexes of paymentsVersions. Only the story deploys them.
+const harmfulRelease, mendedRelease = 1, 2
+
+var paymentsVersions = []string{"2.3.1", "2.4.0", "2.4.1"}
+
+// versionsOfPayments serves each request with the version that the scene runs.
+func versionsOfPayments(s *scene, spans sdktrace.SpanProcessor) http.HandlerFunc {
+	var releases []http.Handler
+	for _, version := range paymentsVersions {
+		releases = append(releases, traced("payments", version, spans, payments(s)))
+	}
+	return func(w http.ResponseWriter, r *http.Request) { releases[s.release.Load()].ServeHTTP(w, r) }
+}
 
 // payments returns the service behind orders. No gateway calls it, so only traces show it.
 func payments(s *scene) http.Handler {

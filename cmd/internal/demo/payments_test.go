@@ -14,10 +14,10 @@ func TestRedisFailsTwoServicesDeep(t *testing.T) {
 	for incident, status := range map[string]string{noIncident: "Unset", redis: "Error"} {
 		s, spans := new(scene), tracetest.NewSpanRecorder()
 		s.incident.Store(incident)
-		inner := httptest.NewServer(traced("payments", spans, payments(s)))
+		inner := httptest.NewServer(versionsOfPayments(s, spans))
 		r := httptest.NewRequest(http.MethodGet, "/orders/1", nil)
 		r.Header.Set("Traceparent", "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01")
-		traced("orders", spans, afterPayments(inner.Listener.Addr().String(), answerAfter(fast))).ServeHTTP(httptest.NewRecorder(), r)
+		traced("orders", "1.0.0", spans, afterPayments(inner.Listener.Addr().String(), answerAfter(fast))).ServeHTTP(httptest.NewRecorder(), r)
 		inner.Close()
 
 		childOf := map[string]sdktrace.ReadOnlySpan{}

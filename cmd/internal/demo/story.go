@@ -29,7 +29,7 @@ const (
 
 // storyNotice is what the page says during the story.
 const storyNotice = "This demo plays a story. Its chat is a stand-in that prints each alert in the terminal. " +
-	"1. Redis fails behind a backend: watch the overview name the cause and the customers, and recover. " +
+	"1. A service behind a backend is deployed, and loses Redis: watch the overview name the cause, the deploy and the customers. " +
 	"2. A harmful change is caught at one gateway, and rolled back. After three minutes all is calm."
 
 // mistypedSearch is a path that the search backend does not have.
@@ -84,13 +84,14 @@ func (s *story) run(ctx context.Context) {
 func (s *story) tell(format string, args ...any) { s.say("\nstory       "+format, args...) }
 
 func (s *story) playFault(ctx context.Context) error {
-	s.tell("Part 1 of 2 begins in %.0f s: Redis will fail behind the orders backend. Watch the overview.", calmBeforeFault.Seconds())
+	s.tell("Part 1 of 2 begins in %.0f s: payments, a service behind the orders backend, gets a version that cannot reach Redis. Watch the overview.", calmBeforeFault.Seconds())
 	if err := sleep.For(ctx, calmBeforeFault); err != nil {
 		return err
 	}
 	if err := s.play(redis); err != nil {
 		return err
 	}
+	s.scene.release.Store(harmfulRelease) // The fault follows at the scene's next look.
 	if err := s.awaitMessage(ctx, "the origin of the fault", namesOrigin); err != nil {
 		return err
 	}
@@ -103,7 +104,8 @@ func (s *story) playFault(ctx context.Context) error {
 	if err := s.play(noIncident); err != nil {
 		return err
 	}
-	s.tell("Redis is back. The chat hears of it after about 90 s, in case the failures return. The story goes on meanwhile.")
+	s.scene.release.Store(mendedRelease)
+	s.tell("The next version of payments reaches Redis again. The chat hears of it after about 90 s, in case the failures return. The story goes on meanwhile.")
 	return s.await(ctx, "the overview to show that the incident has ended", s.hasNoIncident)
 }
 

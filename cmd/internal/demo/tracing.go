@@ -49,9 +49,9 @@ func (failover) Shutdown(context.Context) error { return nil }
 var traceContext = otelhttp.WithPropagators(propagation.TraceContext{})
 
 // traced records the requests of a service that its caller has sampled.
-func traced(service string, spans sdktrace.SpanProcessor, next http.Handler) http.Handler {
+func traced(service, version string, spans sdktrace.SpanProcessor, next http.Handler) http.Handler {
 	provider := sdktrace.NewTracerProvider(sdktrace.WithSpanProcessor(spans), sdktrace.WithSampler(sdktrace.ParentBased(sdktrace.NeverSample())),
-		sdktrace.WithResource(resource.NewSchemaless(attribute.String("service.name", service))))
+		sdktrace.WithResource(resource.NewSchemaless(attribute.String("service.name", service), attribute.String("service.version", version))))
 	return otelhttp.NewHandler(next, service, otelhttp.WithTracerProvider(provider), traceContext)
 }
 
