@@ -191,6 +191,7 @@ func dashboard(name, title, description string, g grid) Dashboard {
 			changes("Incidents", "incident.started", colorError),
 			changes("Ends of incidents", "incident.ended", colorLimited),
 			changes("Rollouts", "rollout.(started|completed|superseded)|deploy.(started|restarted)", "purple"),
+			changes("Deploys of backends", "backend.deployed", "orange"),
 			changes("Failures", "rollout.(failed|aborted)|deploy.failed|node.(unreachable|down|out_of_memory)|license.expired", colorError),
 			changes("Membership", "node.(joined|alive|left|restarted|drained|undrained|revoked)", "blue"),
 			changes("License", "license.(installed|refused|warning)", colorWarning),

@@ -27,7 +27,7 @@ import (
 var takesNoVersion = map[string]string{
 	"It stores nothing.": "postPrometheus diffConfig testAlert testReceiver tryRequest",
 	"It only adds, and refuses a name that is taken.": "addIncidentNote addReceiver beginDeviceLogin collectLogin createAPIKey " +
-		"createLoginCode createSilence createToken inviteManager logIn startPreview",
+		"createLoginCode createSilence createToken inviteManager logIn recordBackendDeploy startPreview",
 	"It ends an access or a harm, which no stale version may delay.": "abortRollout backChannelLogout endOldClusterKey endSession endSilence " +
 		"eraseConsumer logOut pauseRollout refuseClearText revokeAPIKey revokeJWTs revokeNode revokeToken rotateClusterKey stopPreview",
 	"It is an order, and replaces nothing that a person has written.": "drainNode forgetNode moveLead removeManager resetQuotas " +

@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -17,6 +18,7 @@ import (
 func newDeploys(conn *connection) *cobra.Command {
 	var within rangeFlags
 	var selected selection
+	var withBackends bool
 	cmd := &cobra.Command{
 		Use: "deploys", Short: "List deploys of unmanaged gateways; check a file first, or wait for a verdict", Args: noArgs,
 		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
@@ -24,7 +26,11 @@ func newDeploys(conn *connection) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			list, err := selected.of(c, cmd).Deploys(ctx, since, until)
+			read := selected.of(c, cmd).Deploys
+			if withBackends {
+				read = selected.of(c, cmd).DeploysWithBackends
+			}
+			list, err := read(ctx, since, until)
 			if err != nil {
 				return err
 			}
@@ -33,7 +39,8 @@ func newDeploys(conn *connection) *cobra.Command {
 	}
 	within.register(cmd.Flags(), "")
 	selected.register(cmd.Flags())
-	cmd.AddCommand(newDeploysCheck(conn), newDeploysWait(conn), newDeploysDismiss(conn))
+	cmd.Flags().BoolVar(&withBackends, "backends", false, "also list the deploys of backends, with their failures and latency before and after")
+	cmd.AddCommand(newDeploysCheck(conn), newDeploysWait(conn), newDeploysDismiss(conn), newDeploysRecord(conn))
 	return conn.watchable(cmd)
 }
 
@@ -68,13 +75,20 @@ func printDeploys(w io.Writer, list []api.Deploy) {
 		if d.Aftermath != nil {
 			aftermath = string(d.Aftermath.State)
 		}
+		verdict := cmp.Or(string(d.Result), "pending")
+		if d.OfBackend != nil {
+			verdict = dash
+		}
 		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%d\t%s\n", clock(d.Started), d.Service, cmp.Or(string(d.Group), dash), changeOfDeploy(d),
-			cmp.Or(string(d.Result), "pending"), cmp.Or(reasonOfDeploy(d), dash), cmp.Or(d.DisplayName, d.Service), d.ID, aftermath)
+			verdict, cmp.Or(reasonOfDeploy(d), dash), cmp.Or(d.DisplayName, d.Service), d.ID, aftermath)
 	}
 }
 
 // reasonOfDeploy adds to the reason what would make a reader look closer.
 func reasonOfDeploy(d api.Deploy) string {
+	if b := d.OfBackend; b != nil {
+		return strings.TrimSpace(cmp.Or(b.Traffic, new(api.BackendDeployTraffic)).Text + " " + b.Link)
+	}
 	reason := d.Reason
 	if d.FollowUp != nil {
 		reason += "; at the other endpoints: " + d.FollowUp.Reason
@@ -89,7 +103,12 @@ func reasonOfDeploy(d api.Deploy) string {
 }
 
 func changeOfDeploy(d api.Deploy) string {
-	if d.Version == d.PreviousVersion {
+	switch {
+	case d.OfBackend != nil && d.PreviousVersion == "":
+		return "backend to " + d.Version
+	case d.OfBackend != nil:
+		return "backend from " + d.PreviousVersion + " to " + d.Version
+	case d.Version == d.PreviousVersion:
 		return "restart"
 	}
 	return "deploy from " + cmp.Or(d.PreviousVersion, "no version") + " to " + cmp.Or(d.Version, "no version")

@@ -52,7 +52,7 @@ func newToken(conn *connection) *cobra.Command {
 	f.StringVar(&t.Kind, "kind", "join", "`KIND`: join (enrolls nodes) or api (calls this API; the default with --role or --right)")
 	f.StringVar(&t.Name, "name", "", "`NAME` shown in lists and as the author of changes")
 	f.StringVar(&t.Role, "role", "", "`ROLE` of an API token: viewer, operator or admin")
-	f.StringSliceVar(&t.Rights, "right", nil, "`RIGHT` to grant in addition to the role: traces:read, consumers:read, otlp:write, audit:read, jwt:revoke, jwt:revoke@GROUP, or operator@GROUP for one more group")
+	f.StringSliceVar(&t.Rights, "right", nil, "`RIGHT` to grant in addition to the role: traces:read, consumers:read, otlp:write, audit:read, deploys:record, jwt:revoke, jwt:revoke@GROUP, or operator@GROUP for one more group")
 	f.StringVar(&group, "group", "", "`GROUP` that a join token enrolls nodes into, by default the group default; with --role operator, the only group that it may change")
 	f.BoolVar(&t.AllGroups, "all-groups", false, "let a join token enroll nodes into any group, so that its holder can read all configurations")
 	f.DurationVar(&expires, "expires-in", 0, "`DURATION` until the token expires; 0 means never")

@@ -2240,6 +2240,22 @@ export interface NewAPIKey {
   expires_in?: number;
 }
 
+/** NewBackendDeploy is the body of POST /v1/backend-deploys. */
+export interface NewBackendDeploy {
+  /** `backend` is the name of a backend, or one of its hosts. */
+  backend: string;
+  /** `version` has at most 100 bytes. */
+  version: string;
+  /** `link` is an http or https URL of at most 500 bytes, without a user or a password. Every viewer can read it. */
+  link?: string;
+  /** `environment` and `service` select the gateways that call this copy of the backend. `environment` is required if gateways of several environments call it. A hyphen stands for gateways that report none. */
+  environment?: string;
+  /** `environment` and `service` select the gateways that call this copy of the backend. `environment` is required if gateways of several environments call it. A hyphen stands for gateways that report none. */
+  service?: string;
+  /** `started` is within the last day. The default is now. */
+  started?: string;
+}
+
 /** NewInvitation is the body of POST /v1/managers/invitations. */
 export interface NewInvitation {
   /** `expires_in` is in seconds; 0 means an hour. */
@@ -3038,6 +3054,14 @@ export interface ReceiverSettings {
   environments?: string[];
   /** `weekly` is when a chat or a mailbox gets the weekly message, such as "mon 09:00 Europe/Berlin". */
   weekly?: string;
+}
+
+/** RecordedDeploys answers POST /v1/backend-deploys. */
+export interface RecordedDeploys {
+  /** `items` has a deploy for each service whose gateways call the backend. They lack hosts, endpoints and traffic. */
+  items: Deploy[] | null;
+  /** `warnings` say what does not fit, such as a backend that no gateway has called. */
+  warnings?: string[];
 }
 
 /** RefusedSender counts the exports from one address that were refused for one reason, in whole or in part. */

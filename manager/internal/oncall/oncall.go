@@ -24,6 +24,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/logs/eventsink"
 	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/backenddeploys"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/deploys"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/pipeline"
@@ -63,6 +64,8 @@ type Service struct {
 	Silences *silences.Store
 	Standby  *standby.Standby
 
+	BackendDeploys *backenddeploys.Service
+
 	o         Options
 	deploys   *deploys.Watcher
 	fixed     *fixedrules.Reviewer
@@ -77,6 +80,9 @@ func Open(ctx context.Context, o Options) (*Service, error) {
 	}
 	if err := s.openRules(); err != nil {
 		return nil, fmt.Errorf("--alert-rules: %w", err)
+	}
+	if err := s.openBackendDeploys(ctx); err != nil {
+		return nil, err
 	}
 	if err := s.openIncidents(ctx); err != nil {
 		return nil, err
@@ -97,7 +103,8 @@ func Open(ctx context.Context, o Options) (*Service, error) {
 		Leads:   func() bool { return o.Incidents.Leads() && o.Incidents.Ready() },
 		Log:     o.Status.Log,
 
-		Services: s.directory.get,
+		Services:   s.directory.get,
+		OfBackends: s.BackendDeploys.List,
 	})
 	s.fixed = fixedrules.New(fixedrules.Options{
 		Traffic:   o.Incidents.Traffic,
@@ -177,6 +184,8 @@ func (s *Service) openIncidents(ctx context.Context) (err error) {
 	o.Deploys = func(ctx context.Context, since, until time.Time) ([]api.Deploy, error) {
 		return s.deploys.List(ctx, since, until)
 	}
+	o.BackendDeploys.Within = s.BackendDeploys.Within
+	o.BackendDeploys.IsOf = s.BackendDeploys.IsOf
 	o.Services = s.directory.get
 	s.Incidents, err = s.o.Pipeline.OpenIncidents(ctx, s.o.Status.TraceStore, o)
 	return err
@@ -246,6 +255,7 @@ func (s *Service) openStatus() {
 	s.API.Add(p.Features()...)
 	s.API.Add(
 		s.deploys.Feature(),
+		s.BackendDeploys.Feature(),
 		s.fixed.Feature(),
 		s.Incidents.Feature(),
 		s.Standby.Feature(),

@@ -14,7 +14,8 @@
 //
 // TestMessagesAreTrue plays one scene to a small team, and compares each line of its chat with what has
 // happened. To add a scene, add a row to the table in scenes_test.go. Half of its seeds draw two or three faults, and
-// also compare the list, the pages and the month. The incidents must count each harmed request once.
+// also compare the list, the pages and the month. The incidents must count each harmed request once. Pipelines record
+// drawn deploys of backends meanwhile, which a message must name exactly if its harm has followed them.
 //
 // TestNeighborsHideNothing plays such a scene twice, the second time beside another environment that has faults of its
 // own. The team must hear the same.

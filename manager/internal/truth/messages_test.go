@@ -33,6 +33,7 @@ func playTeams(t *testing.T, first, count uint64) {
 		}
 		setup, s := drawTeam(seed)
 		setup = drawOnCall(seed, setup, s)
+		setup.deploySeed = seed + 1
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			readChat(t, seed, setup, s, func(r *reading) {
 				r.checkAll()
@@ -45,6 +46,7 @@ func playTeams(t *testing.T, first, count uint64) {
 
 func playSeveral(t *testing.T, seed uint64) {
 	setup, s := drawSeveral(seed)
+	setup.deploySeed = seed + 1
 	readChat(t, seed, setup, s, func(r *reading) { r.checkAccounts(s) })
 }
 
@@ -62,6 +64,7 @@ func readChat(t *testing.T, seed uint64, setup teamSetup, s scene, check func(*r
 		s.addTo(w)
 		w.run()
 		r := &reading{team: w, harms: w.harms(), lines: w.manager.inboxes.read(chatHost)}
+		r.checkBackendDeploys()
 		check(r)
 		for _, fault := range r.faults {
 			t.Error(fault)

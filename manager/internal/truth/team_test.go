@@ -40,6 +40,8 @@ type teamSetup struct {
 	silence time.Duration
 	// clockStep is added to the manager's time of day before the scene.
 	clockStep time.Duration
+	// deploySeed draws the deploys of backends that pipelines record, unless it is 0.
+	deploySeed uint64
 }
 
 // A usual4xx is what the gateway does with the 404s that the catalog gives to some requests all day.
@@ -157,6 +159,7 @@ type team struct {
 	visits            []visit
 	lives             []life
 	diskLow, diskFull period
+	backendDeploys    []backendDeploy
 	// calls counts those of each group to each backend.
 	calls map[tally.Key]int
 }
@@ -206,6 +209,7 @@ func (w *team) schedule() {
 		w.at(w.restart+w.downtime, w.startManager)
 	}
 	w.scheduleOnCall()
+	w.scheduleBackendDeploys()
 }
 
 // play sends requests and takes the steps of the scene. It stops the gateways at the end.

@@ -32,6 +32,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 	"github.com/binnacle-project/binnacle/internal/telemetry/traces"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/backenddeploys"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/intake"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
@@ -103,6 +104,8 @@ type Pipeline struct {
 	Metrics  *metrics.Store
 	Traces   *traces.Store
 	Activity *activity.Aggregator
+	// Versions finds the versions of backends in the spans.
+	Versions backenddeploys.Traces
 	// BackendNames says which services answer at the hosts that the counts have.
 	BackendNames *backendnames.Store
 

@@ -17,6 +17,8 @@ func (p *Pipeline) storeSpans(ctx context.Context, o binnacle.Origin, td *wire.T
 	for i := range td.Resources {
 		p.Metrics.Omissions().Observe(&td.Resources[i])
 		p.Metrics.Hosts().Observe(&td.Resources[i])
+		role, group := p.Senders.IdentifySpans(o, &td.Resources[i])
+		p.Versions.Observe(&td.Resources[i], role, group)
 	}
 	if p.o.DiscardsSpans {
 		return otlp.Result{}, nil
