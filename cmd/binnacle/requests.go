@@ -110,7 +110,7 @@ func printRequests(w io.Writer, list []api.KeptRequest, names nodeNames) {
 			why += fmt.Sprintf(" (status %d)", r.BackendStatus)
 		}
 		if r.Backend != "" {
-			why += " at " + string(r.Backend)
+			why += " at " + string(cmp.Or(r.BackendAddress, r.Backend))
 		}
 		if r.Error != "" && r.Error != r.ReasonText {
 			why += ": " + r.Error

@@ -128,12 +128,19 @@ func plan(q api.RequestQuery) (searches, fallback []tags) {
 // callsTo returns searches for the calls to q's backend. If q asks for failures, they select the
 // calls that failed or were given up.
 func callsTo(ofNode []tags, q api.RequestQuery) []tags {
+	const httpPort, httpsPort = 80, 443
+
 	address, port := q.Backend.Split()
-	s := with(with(ofNode, tagKind, "client"), attrAddress, address)
-	if port != 0 {
-		s = with(s, attrPort, strconv.Itoa(port))
-	} else { // The address of a stock KrakenD's call can have a port.
-		s = append(s, with(with(ofNode, tagKind, "client"), reason.AttributeBackend, address)...)
+	calls := with(ofNode, tagKind, "client")
+	s := with(calls, attrAddress, address)
+	// The address of a stock KrakenD's call has the port of its URL, if that has one.
+	switch port {
+	case 0:
+		s = append(s, with(calls, reason.AttributeBackend, address)...)
+	case httpPort, httpsPort:
+		s = append(s, with(calls, attrAddress, string(q.Backend))...)
+	default:
+		s = append(with(s, attrPort, strconv.Itoa(port)), with(calls, attrAddress, string(q.Backend))...)
 	}
 	if q.Failed || q.Reason != "" || q.Status >= "4" {
 		return append(with(s, tagError, "true"), with(s, attrErrorType, "canceled")...)

@@ -296,7 +296,9 @@ func (r *request) meets(f *filter.Filter) bool {
 	isEndpoint := func(e filter.Endpoint) bool {
 		return e.Matches(r.Method, r.Route) || e.Matches(r.Method, string(r.service))
 	}
-	isBackend := func(b binnacle.BackendID) bool { return b == r.Backend || slices.Contains(r.called, b) }
+	isBackend := func(b binnacle.BackendID) bool {
+		return b == r.Backend || slices.Contains(r.called, b) || slices.ContainsFunc(r.calls, func(call span) bool { return call.isTo(b) })
+	}
 	isReason := func(why reason.Reason) bool { return string(why) == r.Reason || why == r.countedAs }
 	isRevision := func(n binnacle.Revision) bool { return n.String() == r.revision }
 	return f.Group.Has(r.Group) && f.Node.Has(r.Node) && f.Revision.HasFunc(isRevision) &&

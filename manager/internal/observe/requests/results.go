@@ -54,8 +54,8 @@ func (f *finder) matchesResults(r *request) bool {
 	if f.CallResult == "" {
 		return true
 	}
-	has := func(backend binnacle.BackendID, result reason.Kind) bool {
-		isBackend := func(b binnacle.BackendID) bool { return b == backend || b == r.service }
+	has := func(isCalled func(binnacle.BackendID) bool, result reason.Kind) bool {
+		isBackend := func(b binnacle.BackendID) bool { return isCalled(b) || b == r.service }
 		return lists(f.CallResult, result) && f.filter.Backend.HasFunc(isBackend)
 	}
 	showsCause := false
@@ -66,12 +66,13 @@ func (f *finder) matchesResults(r *request) bool {
 		if errorType == "canceled" {
 			why = reason.ClientGaveUp
 		}
-		if has(call.backend(), resultOf(why, status)) {
+		if has(call.isTo, resultOf(why, status)) {
 			return true
 		}
 	}
 	// Some failures, such as an undecodable body, are only on the span of the request.
-	return !showsCause && r.Backend != "" && has(r.Backend, reason.Kind(r.Result))
+	isBlamed := func(b binnacle.BackendID) bool { return b == r.Backend || b == r.BackendAddress }
+	return !showsCause && r.Backend != "" && has(isBlamed, reason.Kind(r.Result))
 }
 
 // withKindOfResult gives a branch the kind that the requests with its result have, so that plan searches by it.

@@ -17,6 +17,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/route"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/useragent"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/origin"
 )
 
 // attrInstance names the sender of a span.
@@ -83,6 +84,11 @@ func (s span) backend() binnacle.BackendID {
 		return binnacle.MakeBackendID(krakend.Host(address), 0)
 	}
 	return binnacle.MakeBackendID(address, conventions.ServerPort.Number(s.Attributes()))
+}
+
+// isTo reports whether a call is to a backend, or to an address whose port the metrics lack.
+func (s span) isTo(b binnacle.BackendID) bool {
+	return s.backend() == b || origin.CallAddress(s.Span) == b
 }
 
 // requestsOf returns the requests in a trace. There are several if a client sent its own trace id.
@@ -155,6 +161,7 @@ func requestOf(s span, group binnacle.Group, below []span) request {
 	}
 	r.calls = calls
 	r.BackendStatus = r.backendStatus()
+	r.BackendAddress = r.backendAddress()
 	r.Kind = string(kindOf(reason.Reason(r.Reason)))
 	r.Result = string(resultOf(reason.Reason(r.Reason), r.Status))
 	if r.Reason != "" {
@@ -186,6 +193,28 @@ func (r *request) backendStatus() int {
 		return 0
 	}
 	return found
+}
+
+// backendAddress returns KeptRequest.BackendAddress. It is empty if calls to several ports can be to blame.
+func (r *request) backendAddress() binnacle.BackendID {
+	var all, failed []binnacle.BackendID
+	for _, call := range r.calls {
+		if call.dialect != dialect.KrakenD || call.backend() != r.Backend {
+			continue
+		}
+		address := origin.CallAddress(call.Span)
+		all = append(all, address)
+		if status, _ := conventions.OutcomeOf(call.Attributes()); status != http.StatusOK && status != http.StatusCreated {
+			failed = append(failed, address)
+		}
+	}
+	if failed == nil { // A response can be undecodable.
+		failed = all
+	}
+	if failed = slices.Compact(failed); len(failed) != 1 {
+		return ""
+	}
+	return failed[0]
 }
 
 // derive infers the reason of a request from its status and its failed calls.
