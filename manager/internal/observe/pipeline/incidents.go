@@ -24,7 +24,7 @@ func (p *Pipeline) OpenIncidents(ctx context.Context, spans jaegerapi.Store, o i
 	o.Metrics = p.o.Metrics
 	o.Incomplete = p.Activity.GroupIncompleteSince
 	o.Gateways = p.Senders
-	o.ServiceAt = p.BackendNames.NameOf
+	o.BackendNames = p.BackendNames
 	o.Traces = requests.Scanner{Store: spans, Declarations: p.Senders.Groups}
 	o.Requests = func(ctx context.Context, q api.RequestQuery) (api.RequestList, error) {
 		return requests.Find(ctx, spans, q, p.Senders.Groups()...)

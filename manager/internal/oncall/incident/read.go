@@ -179,7 +179,7 @@ func (w *Watcher) groupNames() wording.Names {
 			n, _ := w.o.Node(id)
 			return cmp.Or(n.Name, string(id))
 		},
-		Service: w.o.ServiceAt,
+		Backends: w.o.BackendNames.Directory(),
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/episodes"
@@ -89,5 +90,13 @@ func (w *Watcher) searchCause(ctx context.Context, s episodes.CauseSearch) (foun
 	if 2*most <= len(failed) {
 		return episodes.TracedCause{}
 	}
+	var addresses []binnacle.BackendID
+	for _, r := range failed {
+		if r.BackendAddress != "" {
+			addresses = append(addresses, r.BackendAddress)
+		}
+	}
+	slices.Sort(addresses)
+	copy(found.Addresses[:], slices.Compact(addresses))
 	return found
 }

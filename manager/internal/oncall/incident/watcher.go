@@ -22,6 +22,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/evidence"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/detector"
@@ -54,9 +55,9 @@ type Options struct {
 	Requests func(context.Context, api.RequestQuery) (api.RequestList, error)
 	// HasReportedUsers says that those of stock gateways can name a user.
 	HasReportedUsers bool
-	// Traces has their traces, and ServiceAt returns the name of a backend, or "".
-	Traces    evidence.Traces
-	ServiceAt func(binnacle.BackendID) string
+	// Traces has their traces, and BackendNames, which may be nil, the names of backends.
+	Traces       evidence.Traces
+	BackendNames *backendnames.Store
 	// Endpoints lists the endpoints of a revision.
 	Endpoints func(context.Context, binnacle.Group, binnacle.Revision) ([]api.Endpoint, error)
 	// Spares reports whether a rollout is known to change nothing for some endpoints.

@@ -25,7 +25,7 @@ func (m *maker) place(f *harm.Finding) {
 	if isKnown || f.Over {
 		return
 	}
-	if in, e := m.find(f, (*episode).isFoundAgainBy); e != nil {
+	if in, e := m.find(f, m.isFoundAgainBy); e != nil {
 		m.share(f, e)
 		m.take(in, e, f)
 		return
@@ -123,7 +123,7 @@ func (m *maker) begin(in *Incident, f *harm.Finding) *episode {
 
 // isFoundAgainBy reports whether a finding is another side of an episode that lasts: it has the same symptom and
 // source, or fails the same requests in another way. split.go takes apart what the counts then show to be two.
-func (e *episode) isFoundAgainBy(f *harm.Finding) bool {
+func (m *maker) isFoundAgainBy(e *episode, f *harm.Finding) bool {
 	hasOwnChange := f.Change.Prompt && !f.Change.IsSame(e.change) && !e.hasSymptom(f)
 	if len(e.findings) == 0 || hasOwnChange {
 		return false
@@ -131,7 +131,7 @@ func (e *episode) isFoundAgainBy(f *harm.Finding) bool {
 	inside, covered := e.shares(f)
 	if e.hasSymptom(f) {
 		isEverywhere := f.Place.IsGroup() || max(len(f.Backends), len(e.blamed)) > harm.MaxSeparate
-		hasSource := e.blames(f) || len(f.Backends)+len(e.blamed) == 0 || isEverywhere || f.Change.IsSame(e.change)
+		hasSource := m.blamesServiceOf(e, f) || len(f.Backends)+len(e.blamed) == 0 || isEverywhere || f.Change.IsSame(e.change)
 		// Only counts can take apart what has begun at different times.
 		return (hasSource && (e.isCountable() || e.beganWith(f))) || max(inside, covered) >= harm.Majority
 	}
@@ -159,7 +159,7 @@ func (m *maker) isRepeatedBy(e *episode, f *harm.Finding) bool {
 // hasCauseOf reports whether a finding has the cause of an episode that lasts or has just ended.
 func (m *maker) hasCauseOf(e *episode, f *harm.Finding) bool {
 	isRecent := e.lasts() || m.Now.Sub(timerange.Later(e.Until, e.recovered)) <= reopenWithin
-	isSameBackend := e.blames(f) || len(f.Backends) == 0 || len(e.blamed) == 0
+	isSameBackend := m.blamesServiceOf(e, f) || len(f.Backends) == 0 || len(e.blamed) == 0
 	isSameNode := f.Place.Node == "" || len(e.Nodes) == 0 || slices.Contains(e.Nodes, f.Place.Node)
 	isSameClient := e.lockedOut == nil || slices.ContainsFunc(e.lockedOut, func(c string) bool { return f.Consumers[c] > 0 })
 	isUsual := !e.UsualSince.IsZero() || e.Declared != nil
@@ -177,7 +177,7 @@ func (m *maker) belongsWith(e *episode, f *harm.Finding) bool {
 	haveClientsLeft := f.HarmKind() == api.HarmMissing && e.kind() != api.HarmMissing
 	// The harm has not ended if the finding has no more than a chance of a few served requests before it.
 	goesOn := (e.lasts() || f.Beginning.IsPrompt(e.Until)) && !haveClientsLeft
-	isOneEvent := e.beganWith(f) && (e.blames(f) || e.blamesHostOf(f))
+	isOneEvent := e.beganWith(f) && (m.blamesServiceOf(e, f) || e.blamesHostOf(f))
 	hasSpread := m.hasCauseOf(e, f) && e.isAt(f)
 	return f.Change.IsSame(e.change) || hasSpread || (goesOn && (e.isAtEndpointsOf(f) || isSameGateway || isOneEvent))
 }

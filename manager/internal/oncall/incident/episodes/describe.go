@@ -24,8 +24,10 @@ const (
 func (m *maker) describe(in *Incident, e *episode) {
 	var got history.Record
 	findings := e.leadByReason()
-	got.Incident, got.Wording, got.Size = wording.Describe(findings, m.Names, m.Agents[in.Serial])
-	m.takeTracedCause(e, findings.Lead(), &got)
+	names := m.Names
+	names.Address = m.blamedAddress(e, findings)
+	got.Incident, got.Wording, got.Size = wording.Describe(findings, names, m.Agents[in.Serial])
+	m.takeTracedCause(e, findings.Lead(), names, &got)
 	got.Since = e.Since
 	if got.Wording.Past == wording.Failed {
 		got.Wording.Subject = wording.Estimated(got.Wording.Subject)

@@ -57,6 +57,8 @@ type episode struct {
 	searches []api.RequestQuery
 	trail    trail
 	traced   TracedCause
+	// failedAt has the addresses at which spans have shown its calls to fail.
+	failedAt []binnacle.BackendID
 }
 
 // limits has endpoints, with the durations in seconds from which their requests are slow. Those are 0 if not known.

@@ -49,6 +49,8 @@ type TracedCause struct {
 	Symptom harm.Symptom
 	Reason  reason.Reason // empty if there is none
 	Backend binnacle.BackendID
+	// Addresses has up to two at which the calls have failed. Two are enough to show that no one port is to blame.
+	Addresses [2]binnacle.BackendID
 	// Status is that of the backend's response, or 0.
 	Status int
 
@@ -83,11 +85,11 @@ func (s *State) CauseSearches() map[int]CauseSearch {
 }
 
 // takeTracedCause replaces the cause of a description, if spans know more than the counts.
-func (m *maker) takeTracedCause(e *episode, lead *harm.Finding, got *history.Record) {
+func (m *maker) takeTracedCause(e *episode, lead *harm.Finding, names wording.Names, got *history.Record) {
 	// A cause that is known keeps its words, so that the sentence does not change with each search.
 	if found := m.Causes[e.id]; found.Reason != "" && (found.Reason != e.traced.Reason || found.Symptom != e.traced.Symptom) {
 		if found.Symptom == e.traced.Symptom {
-			found.earlier = m.causeOf(harm.Symptom{Reason: e.traced.Reason, Status: e.traced.Status}, []binnacle.BackendID{e.traced.Backend})
+			found.earlier = causeOf(names, harm.Symptom{Reason: e.traced.Reason, Status: e.traced.Status}, []binnacle.BackendID{e.traced.Backend})
 		}
 		e.traced = found
 	}
@@ -99,6 +101,7 @@ func (m *maker) takeTracedCause(e *episode, lead *harm.Finding, got *history.Rec
 	}
 	if addsBackend {
 		got.Backends = []binnacle.BackendID{t.Backend}
+		names.SetBackendNames(&got.Incident)
 	}
 	traced := harm.Symptom{Reason: t.Reason, Status: t.Status}
 	if t.Reason == reason.BreakerOpen && counted != reason.Unknown && counted != reason.Incomplete {
@@ -106,7 +109,7 @@ func (m *maker) takeTracedCause(e *episode, lead *harm.Finding, got *history.Rec
 		traced.Status = s.Status
 	}
 	got.Wording.Traced = t.Reason
-	got.Cause = m.causeOf(traced, got.Backends)
+	got.Cause = causeOf(names, traced, got.Backends)
 	if wording.IsConverted(traced, lead.Status) {
 		got.Cause += ", passed to clients as " + strconv.Itoa(lead.Status)
 	}
@@ -116,9 +119,9 @@ func (m *maker) takeTracedCause(e *episode, lead *harm.Finding, got *history.Rec
 	}
 }
 
-func (m *maker) causeOf(s harm.Symptom, backends []binnacle.BackendID) string {
+func causeOf(names wording.Names, s harm.Symptom, backends []binnacle.BackendID) string {
 	backends = slices.DeleteFunc(slices.Clone(backends), func(b binnacle.BackendID) bool { return b == "" })
-	return wording.FailureCause(s, m.Names.WithServices(backends))
+	return wording.FailureCause(s, names.WithServices(backends))
 }
 
 // Searches returns those for the requests of an incident.

@@ -146,6 +146,8 @@ func (r *Record) DescribeAs(o *Record) {
 	r.Examples = o.Examples
 	r.Groups = o.Groups
 	r.Backends = o.Backends
+	r.BackendNames = o.BackendNames
+	r.BackendAddress = o.BackendAddress
 	r.Nodes = o.Nodes
 	r.Revision = o.Revision
 	r.UserAgent = o.UserAgent
@@ -248,6 +250,7 @@ func (r *Record) Replaces(old *Record) bool {
 // HasMoved reports whether r names another cause or place than old.
 func (r *Record) HasMoved(old *Record) bool {
 	return r.Reason != old.Reason || r.Wording.Where != old.Wording.Where || (r.Wording.Named && !old.Wording.Named) ||
+		r.BackendAddress != old.BackendAddress ||
 		(r.Wording.Traced != "" && r.Wording.Traced != old.Wording.Traced) ||
 		cmp.Or(r.Program, r.UserAgent) != cmp.Or(old.Program, old.UserAgent) || !slices.Equal(r.Backends, old.Backends) || !slices.Equal(r.Nodes, old.Nodes)
 }

@@ -51,6 +51,10 @@ func Combine(parts []Record) Record {
 		}
 		if p.Until.IsZero() { // a silence must fit all that lasts
 			r.Backends = confinedTo(r.Backends, p.Backends)
+			r.BackendNames = confinedTo(r.BackendNames, p.BackendNames)
+			if p.BackendAddress != r.BackendAddress {
+				r.BackendAddress = ""
+			}
 			r.Nodes = confinedTo(r.Nodes, p.Nodes)
 		}
 		endpoints := harm.Union(r.Endpoints, p.Endpoints)
@@ -113,7 +117,7 @@ func (r *Record) SetEpisodes() {
 		e := api.IncidentEpisode{
 			Kind: p.Kind, Severity: p.Severity, Summary: p.Summary, Change: p.Change, Since: p.Since, Until: p.Until,
 			Cause: p.Cause, Reason: p.Reason, Origins: p.Origins, Rollout: p.Rollout, Ending: p.Ending, Announced: p.Announced,
-			Backends: p.Backends, Endpoints: p.Endpoints, EndpointCount: p.EndpointCount, Counts: p.CountsByKind(),
+			Backends: p.Backends, BackendAddress: p.BackendAddress, Endpoints: p.Endpoints, EndpointCount: p.EndpointCount, Counts: p.CountsByKind(),
 			BackendDeploy: p.BackendDeploy,
 			Certainty:     api.CertaintyOf(p.Estimated, p.AtLeast),
 		}

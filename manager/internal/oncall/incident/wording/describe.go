@@ -11,6 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/report/words"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/useragent"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
@@ -26,26 +27,14 @@ const (
 
 // Names says what nodes, backends and groups are called in a sentence.
 type Names struct {
-	Node    func(binnacle.NodeID) string
-	Service func(binnacle.BackendID) string // may be nil
+	Node     func(binnacle.NodeID) string
+	Backends *backendnames.Directory // may be nil
+	// Address stands in for its host, if that is the one backend to blame.
+	Address binnacle.BackendID
 	// SeveralGroups says that an endpoint's name alone does not tell its group.
 	SeveralGroups bool
 	// Services has the names of the groups.
 	Services services.Directory
-}
-
-// WithServices puts the names of services before those addresses that do not tell them.
-func (n Names) WithServices(backends []binnacle.BackendID) []binnacle.BackendID {
-	if n.Service == nil || len(backends) > harm.MaxNamed {
-		return backends
-	}
-	backends = slices.Clone(backends)
-	for i, b := range backends {
-		if name := n.Service(b); !strings.HasPrefix(string(b), name) {
-			backends[i] = binnacle.BackendID(name+" at ") + b
-		}
-	}
-	return backends
 }
 
 // Describe returns what a cluster of findings says, without times and counts. agent is the user agent that
@@ -84,6 +73,7 @@ func Describe(all harm.Cluster, n Names, agent string) (api.Incident, Parts, har
 		in.Reason = string(lead.Symptom.Reason)
 	}
 	target, where := n.target(c, &in, endpoints)
+	n.SetBackendNames(&in)
 	backends := n.WithServices(in.Backends)
 	w := Parts{Where: where, Named: !slices.Equal(backends, in.Backends)}
 	switch in.Kind {
