@@ -33,7 +33,7 @@ func TestDrillStory(t *testing.T) {
 	}
 	for _, want := range []string{
 		`CRITICAL default: All requests to .*GET /account`, `http://\S+/incidents/1`, `begin in payments, at its call to Redis`,
-		`customers that it has hit: acme`, `waiting +for the overview`, `Caught: .*\n.*GET /search`,
+		`Version 2.4.0 of backend payments was deployed`, `customers that it has hit: acme`, `waiting +for the overview`, `Caught: .*\n.*GET /search`,
 		`A rollout of default failed, because its gate found`, `That was the story`,
 	} {
 		at := regexp.MustCompile(want).FindStringIndex(rest)

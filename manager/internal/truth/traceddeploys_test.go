@@ -269,5 +269,16 @@ func TestADeployOfABackendHasItsTrafficBeforeAndAfter(t *testing.T) {
 		if calls := uint64(after.Until.Sub(after.Since) / sec); after.Requests < calls-1 || after.Requests > calls+1 {
 			t.Errorf("got %d calls after it; want %d", after.Requests, calls)
 		}
+
+		// The export with the moment of a fix has failures, which belong to neither side.
+		w.broken["production orders"] = true
+		w.serve(minute + 3*sec)
+		clear(w.broken)
+		w.versions["production orders"] = []string{"1.1"}
+		w.serve(2 * minute)
+		fix := w.deploys()[1].OfBackend.Traffic
+		if fix.Before.Failed == 0 || fix.After.Failed != 0 || !strings.Contains(fix.Text, "around it") {
+			t.Errorf("a fix: got %q; want failures only before and around it", fix.Text)
+		}
 	})
 }

@@ -40,7 +40,9 @@ type Options struct {
 	State  *state.Store
 	Events *events.Log
 	// Traffic answers as GET /v1/traffic does.
-	Traffic  func(context.Context, api.TrafficQuery) (api.TrafficList, error)
+	Traffic func(context.Context, api.TrafficQuery) (api.TrafficList, error)
+	// Spread returns how far from its time the counts of a group can place a request.
+	Spread   func(binnacle.Group) time.Duration
 	Names    func() *backendnames.Directory
 	Services func() services.Directory
 	// Leads reports whether this manager leads, and has the telemetry of its group.

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/logs/events"
@@ -32,6 +33,7 @@ func start(t *testing.T, store *state.Store, leads func() bool) *Service {
 	s, err := Open(t.Context(), Options{
 		Traces: new(Traces), State: store, Events: eventLog, Leads: leads, Log: log,
 		Traffic: func(context.Context, api.TrafficQuery) (api.TrafficList, error) { return api.TrafficList{}, nil },
+		Spread:  func(binnacle.Group) time.Duration { return 0 },
 		Names:   func() *backendnames.Directory { return nil },
 		Services: func() services.Directory {
 			return services.Directory{{Service: "shop", Environment: "production"}, {Service: "shop", Environment: "staging", Group: "shop-staging"}}

@@ -1,6 +1,7 @@
 package backenddeploys
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -20,7 +21,7 @@ const (
 	comparedFor = 10 * time.Minute
 	// finalAfter is how long after that the last exports have arrived. The numbers are then stored, because the
 	// store of traffic keeps only hours of older times.
-	finalAfter = 2 * time.Minute
+	finalAfter = time.Minute
 
 	ofCalls, ofRequests = "calls", "requests"
 )
@@ -29,7 +30,11 @@ const (
 func (s *Service) storeTraffic(ctx context.Context, now time.Time) error {
 	var due []api.BackendDeploy
 	for _, d := range s.deploys.All() {
-		if d.Traffic == nil && now.Sub(d.Started) >= comparedFor+finalAfter {
+		if d.Traffic != nil || now.Sub(d.Started) < comparedFor+finalAfter {
+			continue
+		}
+		// The export with the last step can be as long as that with the first.
+		if _, to := s.around(d); now.Sub(to) >= comparedFor+finalAfter+s.o.Spread(d.Group) {
 			due = append(due, d)
 		}
 	}
@@ -63,13 +68,16 @@ func (s *Service) readTraffic(ctx context.Context, d api.BackendDeploy, now time
 }
 
 func (s *Service) compare(ctx context.Context, d api.BackendDeploy, now time.Time) (*api.BackendDeployTraffic, error) {
-	since, until := d.Started.Add(-comparedFor), d.Started.Add(comparedFor)
+	from, to := s.around(d)
+	since, until := from.Add(-comparedFor), to.Add(comparedFor)
 	before, after := s.neighbors(d)
 	if len(before) > 0 {
-		since = timerange.Later(since, before[len(before)-1].Started)
+		_, previous := s.around(before[len(before)-1])
+		since = timerange.Later(since, previous)
 	}
 	if len(after) > 0 {
-		until = timerange.Earlier(until, after[0].Started)
+		next, _ := s.around(after[0])
+		until = timerange.Earlier(until, next)
 	}
 	q, doubt, err := s.queryOf(ctx, d, since)
 	if err != nil {
@@ -82,10 +90,14 @@ func (s *Service) compare(ctx context.Context, d api.BackendDeploy, now time.Tim
 	if q.Calls {
 		t.Of = ofCalls
 	}
-	if t.Before, err = s.readSide(ctx, *q, since, d.Started); err != nil {
+	if t.Before, err = s.readSide(ctx, *q, since, from); err != nil {
 		return nil, err
 	}
-	if t.After, err = s.readSide(ctx, *q, d.Started, timerange.Earlier(until, now)); err != nil {
+	if t.After, err = s.readSide(ctx, *q, to, timerange.Earlier(until, now)); err != nil {
+		return nil, err
+	}
+	between, err := s.readSide(ctx, *q, from, timerange.Earlier(to, now))
+	if err != nil {
 		return nil, err
 	}
 	missingAfter := "No counts of the time after it are stored."
@@ -93,8 +105,21 @@ func (s *Service) compare(ctx context.Context, d api.BackendDeploy, now time.Tim
 		missingAfter = "The counts after it are still to come."
 	}
 	t.Text = describeSide("before", t.Before, t.Of, "No counts of the time before it are stored.") + " " +
-		describeSide("after", t.After, t.Of, missingAfter) + doubt
+		describeSide("after", t.After, t.Of, missingAfter)
+	if between != nil && between.Failed+between.Rejected > 0 {
+		between.Latency = nil
+		t.Text += " " + describeSide("around", between, t.Of, "")
+	}
+	t.Text += doubt
 	return t, nil
+}
+
+// around returns the steps that can have requests from both sides of a deploy.
+func (s *Service) around(d api.BackendDeploy) (since, until time.Time) {
+	spread := s.o.Spread(d.Group)
+	since = cmp.Or(d.Earliest, d.Started).Add(-spread)
+	until = d.Started.Add(spread + tally.Step)
+	return since.Truncate(tally.Step), until.Truncate(tally.Step)
 }
 
 // queryOf selects the calls to a deployed backend, or else the requests that reach it. It returns nil if neither are
