@@ -80,6 +80,7 @@ var listings = []listing{
 	{route: "/v1/groups", command: "config groups", isBlank: true},
 	{route: "/v1/headline", command: "status"},
 	{route: "/v1/incidents", command: "incidents"},
+	{route: "/v1/marks", command: "marks"},
 	{route: "/v1/nodes", command: "nodes"},
 	{route: "/v1/objectives", command: "objectives", refusesUnknown: true},
 	{route: "/v1/objectives/period", command: "objectives --month " + time.Now().Format("2006-01"), refusesUnknown: true},
@@ -106,6 +107,7 @@ var unlisted = map[string][]string{
 		"/v1/license/simulate", "/v1/managers", "/v1/me", "/v1/openapi.json", "/v1/reasons", "/v1/schema/config", "/v1/sessions",
 		"/v1/alert-settings", "/v1/receivers", "/v1/settings", "/v1/setup", "/v1/tokens",
 	},
+	"it is about one service, as a mark is":      {"/v1/marks/trial"},
 	"it is computed once for all viewers":        {"/v1/activity/stream", "/v1/overview"},
 	"a backend has its name in all services":     {"/v1/backend-names"},
 	"its matchers name the services":             {"/v1/silences/preview"},
@@ -173,6 +175,7 @@ func (l *serviceLab) play() {
 		l.await("/v1/traffic?by=endpoint", "/"+s.mark)
 		deploys[i]()
 		l.must("objectives", "set", "--service", s.service, "--environment", s.environment, "--target", "50", "--yes")
+		l.must("marks", "vital", "/"+s.mark, "--service", s.service, "--environment", s.environment, "--yes")
 		l.must("silence", "add", "service="+s.service, "environment="+s.environment, "kind=slow", "--for", "1h", "--reason", s.mark)
 	}
 	for _, s := range labServices {

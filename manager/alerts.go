@@ -12,9 +12,11 @@ import (
 
 	"github.com/prometheus/prometheus/rules"
 
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting/evaluator"
 	"github.com/binnacle-project/binnacle/internal/alerting/notify"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/marking"
 	"github.com/binnacle-project/binnacle/manager/operatorapi"
 )
 
@@ -28,6 +30,8 @@ type AlertOptions struct {
 	// Cluster is the label "cluster" of the alerts that are sent; empty means the
 	// cluster's id.
 	Cluster string
+	// Marks has those of vital and optional endpoints, each as in "vital POST /orders service=shop".
+	Marks []string
 	// FlagsOnly turns off the receivers, the heartbeat and the address for links that are set through the API.
 	FlagsOnly bool
 	// HasPageURL and HasHeartbeat say that PageURL and Options.Heartbeat win over those of the API even if they are empty.
@@ -43,7 +47,7 @@ func defaultAlertOptions() AlertOptions {
 const minAlertInterval, maxAlertInterval = 100 * time.Millisecond, 30 * time.Second
 
 func (o AlertOptions) validate() error {
-	err := o.Validate()
+	err := errors.Join(o.Validate(), marking.CheckFlags(o.Marks))
 	if o.Interval != 0 && (o.Interval < minAlertInterval || o.Interval > maxAlertInterval) {
 		err = errors.Join(err, fmt.Errorf("--alert-interval %v: want %v to %v", o.Interval, minAlertInterval, maxAlertInterval))
 	}
@@ -66,6 +70,7 @@ func (m *Manager) openOnCall(ctx context.Context, status operatorapi.Options) er
 			StoredPageURL: func() string { return m.receivers.PageURL() },
 			Damaged:       m.damaged, Log: m.opts.Log,
 		},
+		Marks:      marking.Options{Flags: o.Marks, Managers: func() []api.Manager { return m.group.Status(nil).Managers }},
 		Pipeline:   m.pipeline,
 		Objectives: m.objectives,
 		DataDir:    m.opts.DataDir,

@@ -78,6 +78,10 @@ func contests() map[string]contest {
 	onObjective := func(bob string) contest {
 		return contest{read: "/v1/objectives", version: version, ann: objective, bob: bob, told: "99."}
 	}
+	onMark := func(bob string) contest {
+		const mark = `PUT /v1/marks {"group": "payments", "route": "/pay", "level": `
+		return contest{before: []string{mark + `"optional"}`}, read: "/v1/marks", version: version, ann: mark + `"vital"}`, bob: bob, told: "vital /pay"}
+	}
 	onGateway := func(bob string) contest {
 		return contest{read: "/v1/senders", version: version, ann: gateway, bob: bob, told: "edge"}
 	}
@@ -109,6 +113,7 @@ func contests() map[string]contest {
 
 		"changeReceiver": onReceiver("PUT " + receiver), "removeReceiver": onReceiver("DELETE /v1/receivers/ops"),
 		"setObjective": onObjective(objective), "deleteObjective": onObjective("DELETE /v1/objectives?group=payments&name=service"),
+		"setMark": onMark(`PUT /v1/marks {"group": "payments", "route": "/pay", "level": "optional"}`), "deleteMark": onMark("DELETE /v1/marks?route=/pay"),
 		"declareGateway": onGateway(gateway), "undeclareGateway": onGateway("DELETE /v1/senders/declarations/edge"),
 		"setBackendName": onBackendName(backendName), "deleteBackendName": onBackendName("DELETE /v1/backend-names/cart"),
 		"setGit": onSettings(git), "unsetGit": onSettings("DELETE /v1/groups/other/git"),

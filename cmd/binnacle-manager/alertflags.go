@@ -29,6 +29,8 @@ func addAlertFlags(f *pflag.FlagSet, o *manager.AlertOptions) {
 	f.StringVar(&o.PageURL, "alert-page-url", o.PageURL, "external `URL` of the web UI, for links in alerts")
 	f.BoolVar(&o.FlagsOnly, "alert-flags-only", o.FlagsOnly, "ignore the receivers, the heartbeat and the address for links that admins have stored, and refuse new ones")
 	f.StringVar(&o.Cluster, "alert-cluster", o.Cluster, "`NAME` of this cluster in alerts (default its id)")
+	f.StringArrayVar(&o.Marks, "mark", o.Marks, "`MARK` of an endpoint, such as 'vital POST /orders service=shop environment=production' or 'optional /home backend=offers'; "+
+		"without names it holds for all services; repeatable; in the environment variable, put one on each line")
 	f.StringVar(&o.RulesFile, "alert-rules", o.RulesFile, "Prometheus rule `FILE` that replaces the built-in rules, which \"binnacle alert rules\" prints")
 	f.DurationVar(&o.Interval, "alert-interval", o.Interval, "`DURATION` between evaluations of the alert rules")
 }

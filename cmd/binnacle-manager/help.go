@@ -28,7 +28,7 @@ type topic struct {
 // topics have the other flags, in the order of the help. The longest prefix decides, so the
 // last topic takes the rest.
 var topics = []topic{
-	{"any gateway (alerts)", []string{"alert"}},
+	{"any gateway (alerts)", []string{"alert", "mark"}},
 	{"any gateway (receiving telemetry)", []string{"otlp-", "ephemeral-", "single-unmanaged-", "split-unmanaged-"}},
 	{"any gateway (traffic, metrics and queries)", []string{"traffic-", "local-traffic-", "metrics-", "query-", "grafana-"}},
 	{"any gateway (traces)", []string{"traces-"}},

@@ -29,6 +29,7 @@ var listSplitters = map[string]func(string) []string{
 	"alertmanager-url":         splitURLs,
 	"alert-webhook-file":       splitFiles,
 	"alert-pagerduty-key-file": splitFiles,
+	"mark":                     func(list string) []string { return strings.Split(list, "\n") },
 }
 
 // separators are all that remains of a list such as "${A:-}, ${B:-}" without values.

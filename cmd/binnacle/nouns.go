@@ -11,7 +11,7 @@ import (
 // because "backups" sounds like a list, and would write a file.
 var nouns = []string{
 	"alert", "apikey", "backend", "client", "cluster-key", "config", "consumer", "context", "deploy", "endpoint", "event", "group", "incident", "license", "log",
-	"manager", "node", "objective", "quota", "request", "revocation", "rollout", "rule", "sender", "service", "share", "silence", "token", "trace",
+	"manager", "mark", "node", "objective", "quota", "request", "revocation", "rollout", "rule", "sender", "service", "share", "silence", "token", "trace",
 }
 
 // unifyNouns lets each noun below parent be singular or plural, and list its things if it stands alone.

@@ -114,9 +114,10 @@ func wickedManager(t *testing.T, refuses bool) string {
 		"POST /v1/silences":   filled[api.Silence](),
 		"/v1/deploys":         list[api.Deploy](),
 		"/v1/deploys/history": filled[api.UseHistory](),
-		"/v1/objectives":      list[api.Objective](),
-		"/v1/incidents/{id}":  filled[api.IncidentDetail](),
-		"/jaeger/api/traces":  filled[traceAnswer](), "/jaeger/api/traces/{id}": filled[traceAnswer](),
+		"GET /v1/marks":       list[api.Mark](), "PUT /v1/marks": filled[api.Mark](), "/v1/marks/trial": filled[api.MarkTrial](),
+		"/v1/objectives":     list[api.Objective](),
+		"/v1/incidents/{id}": filled[api.IncidentDetail](),
+		"/jaeger/api/traces": filled[traceAnswer](), "/jaeger/api/traces/{id}": filled[traceAnswer](),
 		"/jaeger/api/services": services, "/jaeger/api/services/{s}/operations": services, "/prometheus/api/v1/{kind}": series,
 	} {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(answer) })
@@ -160,6 +161,7 @@ func TestTextStaysText(t *testing.T) {
 		"binnacle support-bundle": {filepath.Join(dir, "bundle.tar.gz")},
 		"binnacle revocation add": {"--expires-in", "1h", "jti"}, "binnacle apikey revoke": {wicked},
 
+		"binnacle marks vital": {"/a", "--yes"}, "binnacle marks optional": {"/a", "--yes"}, "binnacle marks remove": {"/a"},
 		"binnacle objectives try": {"--target", "99"}, "binnacle objectives set": {"--target", "99", "--yes"}, "binnacle objectives delete": {"service"},
 	}
 	// These call no manager, or write what it answers into files.

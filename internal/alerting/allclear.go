@@ -19,10 +19,11 @@ func AllClearAfter(returns int) time.Duration {
 }
 
 // OutageOf returns the critical episode of an incident that lasts, or else the one that ended last, or zero.
+// One that a mark has lowered counts too, because it has not recovered.
 func OutageOf(in *api.Incident) (outage api.IncidentEpisode) {
 	for _, p := range in.Episodes {
 		isLater := p.Until.IsZero() || (!outage.Until.IsZero() && p.Until.After(outage.Until))
-		if p.Severity == api.Critical && p.Groups == nil && (outage.Severity == "" || isLater) {
+		if (p.Severity == api.Critical || p.Marked.Lowered) && p.Groups == nil && (outage.Severity == "" || isLater) {
 			outage = p
 		}
 	}

@@ -92,6 +92,7 @@ func (s *service) headline(lastMinute *api.TrafficList) api.ServiceHeadline {
 		Unheard:       s.isUnheard(),
 		SilencedUntil: s.silencedUntil(),
 		SpentBudgets:  s.spentBudgets(),
+		Marks:         s.seen.MarkCounts[s.group],
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 // gatewaysSentence gives the gateways, their version, the last deploy and where alerts go.
 func (s *service) gatewaysSentence() []api.Phrase {
 	phrases := s.servingClause()
-	for _, clause := range [][]api.Phrase{s.lastChangeClause(), s.budgetClause(), s.alertsClause(), s.silenceClause()} {
+	for _, clause := range [][]api.Phrase{s.lastChangeClause(), s.budgetClause(), s.alertsClause(), s.marksClause(), s.silenceClause()} {
 		if len(clause) > 0 {
 			phrases = append(phrases, api.Phrase{Text: "; "})
 			phrases = append(phrases, clause...)
@@ -174,6 +174,15 @@ func (s *service) alertsClause() []api.Phrase {
 		return []api.Phrase{{Text: "nobody is alerted", Link: alertsLink}}
 	}
 	return []api.Phrase{{Text: "alerts go to "}, {Text: words.And(names), Link: alertsLink}}
+}
+
+// marksClause is empty unless endpoints of the service are marked vital or optional.
+func (s *service) marksClause() []api.Phrase {
+	n := s.seen.MarkCounts[s.group]
+	if n == 0 {
+		return nil
+	}
+	return []api.Phrase{{Text: "it has "}, {Text: words.Plural(n, "mark"), Link: "/marks"}}
 }
 
 // silenceClause is empty unless the whole service is silenced.

@@ -64,6 +64,8 @@ type Options struct {
 	Consumers *consumers.Store
 	// Objectives has the spent budgets for the rows of services. It may be nil.
 	Objectives *objectives.Service
+	// MarkCounts returns how many marks of endpoints each group has. It may be nil.
+	MarkCounts func() map[binnacle.Group]int
 	// Credentials has the names of API keys that filters know. It may be nil.
 	Credentials *credentiallists.Lists
 	// Senders has the declared gateways; nil means that there are none.

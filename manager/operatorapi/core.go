@@ -59,6 +59,7 @@ func (a *API) addCore() {
 		Addresses: a.Addresses, Managers: group.Status, CutOffSince: a.cutOffSince, Alerts: firing.Current, Incidents: incidents.Current,
 		Troubles: a.troubles, Remotes: a.Remotes, Limits: a.Limits, Grafana: a.Grafana, Notice: a.Notice, LastMinute: counts.LastMinute,
 		SilencedUntil: a.Silences.SilencedUntil, SpentBudgets: a.Objectives.SpentBudgets, LatestDeploys: deploys.NewRecords(a.Events).Latest,
+		MarkCounts: a.MarkCounts,
 	}
 	a.Add(
 		status.API{Name: a.Name, Flags: a.Flags, Ready: a.Ready, Abandoned: a.Abandoned, WriteMetrics: a.WriteMetrics}.Feature(),

@@ -149,7 +149,7 @@ func (e entry) returnPages(now time.Time) bool {
 // hasNewsFor is hasNews for the receivers of a format. PagerDuty hears of no warning that follows an outage: the
 // event would repeat the outage, and page again if the person has resolved its alert.
 func (e entry) hasNewsFor(format string) bool {
-	followsOutage := e.Worst == api.Critical && !e.outage.Until.IsZero()
+	followsOutage := e.Worst == api.Critical && (!e.outage.Until.IsZero() || e.outage.Marked.Lowered)
 	isWarning := e.Incident.News().Severity != api.Critical
 	return e.hasNews() && !(format == formatPagerDuty && followsOutage && isWarning)
 }

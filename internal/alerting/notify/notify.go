@@ -68,6 +68,8 @@ type Options struct {
 	// conversation. isOpen says that the receiver is owed an end, and the alert need then no longer fire.
 	// Review must not block, and may be nil.
 	Review func(a api.Alert, isOpen bool) (api.Incident, bool)
+	// IsLowered reports whether people get a critical alert as a warning. Its conversation goes on. It may be nil.
+	IsLowered func(api.Alert) bool
 	// NameOf returns what people call a group, such as "shop (staging)", and how a sentence names it. Messages
 	// for people begin with that name. It may be nil.
 	NameOf func(binnacle.Group) (name, described string)

@@ -30,6 +30,9 @@ func (r *receiver) forPeopleLocked(firing []api.Alert) (lasting []api.Alert) {
 		if isReviewed && !lasts(account, isOpen) {
 			continue
 		}
+		if r.opts.IsLowered != nil && r.opts.IsLowered(r.asRaised(a)) {
+			account.Severity = api.Warning
+		}
 		a = asTold(a, account)
 		lasting = append(lasting, a)
 		if alerting.Worse(a.Severity(), severities[key]) {

@@ -30,6 +30,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/observe/pipeline"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/fixedrules"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/marking"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/standby"
@@ -45,6 +46,7 @@ type Options struct {
 	Status    operatorapi.Options
 	Rules     evaluator.Options
 	Receivers notify.Options
+	Marks     marking.Options
 
 	Pipeline   *pipeline.Pipeline
 	Objectives *objectives.Service
@@ -69,6 +71,7 @@ type Service struct {
 	o         Options
 	deploys   *deploys.Watcher
 	fixed     *fixedrules.Reviewer
+	marks     *marking.Store
 	directory *recentDirectory
 }
 
@@ -82,6 +85,9 @@ func Open(ctx context.Context, o Options) (*Service, error) {
 		return nil, fmt.Errorf("--alert-rules: %w", err)
 	}
 	if err := s.openBackendDeploys(ctx); err != nil {
+		return nil, err
+	}
+	if err := s.openMarks(ctx); err != nil {
 		return nil, err
 	}
 	if err := s.openIncidents(ctx); err != nil {
@@ -112,6 +118,7 @@ func Open(ctx context.Context, o Options) (*Service, error) {
 		Pending:   s.Rules.Pending,
 		Incidents: s.Incidents.Current,
 		Describe:  s.Incidents.Describe,
+		Marks:     s.marks.Table,
 		Wake:      s.Rules.Wake,
 		Log:       o.Status.Log,
 	})
@@ -137,6 +144,7 @@ func (s *Service) openNotifier() (err error) {
 		return s.weeklyWriter().Write(ctx, to, until)
 	}
 	o.Review = s.review
+	o.IsLowered = func(a api.Alert) bool { return s.Incidents.IsLowered(a) }
 	o.NameOf = func(g binnacle.Group) (name, described string) {
 		d := s.directory.get()
 		return d.NameOf(g), d.Describe(g)
@@ -175,6 +183,16 @@ func (s *Service) query(ctx context.Context, expr string, at time.Time) (promql.
 	return store.Query(ctx, expr, at)
 }
 
+func (s *Service) openMarks(ctx context.Context) (err error) {
+	o := s.o.Marks
+	o.State = s.o.Status.Store
+	o.Services = s.o.Pipeline.Senders.Directory
+	o.Backends = s.o.Pipeline.BackendNames.Directory
+	o.Log = s.o.Receivers.Log.With("component", "alerts")
+	s.marks, err = marking.Open(ctx, o)
+	return err
+}
+
 func (s *Service) openIncidents(ctx context.Context) (err error) {
 	o := s.o.Incidents
 	o.Lines = func(ctx context.Context) []api.Trouble { return s.API.Attention(ctx) }
@@ -187,6 +205,7 @@ func (s *Service) openIncidents(ctx context.Context) (err error) {
 	o.BackendDeploys.Within = s.BackendDeploys.Within
 	o.BackendDeploys.IsOf = s.BackendDeploys.IsOf
 	o.Services = s.directory.get
+	o.Marks = s.marks.Table
 	s.Incidents, err = s.o.Pipeline.OpenIncidents(ctx, s.o.Status.TraceStore, o)
 	return err
 }
@@ -248,6 +267,7 @@ func (s *Service) openStatus() {
 	o.Notifier = s.Notifier
 	o.Silences = s.Silences
 	o.Objectives = s.o.Objectives
+	o.MarkCounts = s.marks.Counts
 	o.Firing = s.firing
 	o.Incidents = s.Incidents
 	o.History = s.Incidents
@@ -258,6 +278,7 @@ func (s *Service) openStatus() {
 		s.BackendDeploys.Feature(),
 		s.fixed.Feature(),
 		s.Incidents.Feature(),
+		marking.API{Marks: s.marks, Known: s.API.Catalog().Known, Try: s.Incidents.TryMarks}.Feature(),
 		s.Standby.Feature(),
 		weekly.API{Writer: s.weeklyWriter(), Audience: s.Notifier.Audience}.Feature(),
 		silences.API{Silences: s.Silences, History: s.Incidents}.Feature(),

@@ -3,23 +3,17 @@
 package truth
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"math"
 	"math/rand/v2"
-	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/manager/access"
-	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/heartbeat"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/receivers"
 )
@@ -45,23 +39,6 @@ func onInternet(n *internet) func(*manager) {
 			m.api.Add(heart.Feature(), store.Feature())
 		}
 	}
-}
-
-// call sends a body to the route with an ID, as an admin.
-func call[T any](m *manager, id string, body any) (answer T) {
-	m.t.Helper()
-	text, err := json.Marshal(body)
-	check(m.t, err)
-	ctx := feature.WithCall(m.t.Context(), &feature.Call{Caller: access.Principal{Name: "test", Role: access.Admin}})
-	req, w := httptest.NewRequestWithContext(ctx, http.MethodPost, "/", bytes.NewReader(text)), httptest.NewRecorder()
-	req.Header.Set("Content-Type", "application/json")
-	for _, f := range m.api.Features() {
-		if i := slices.IndexFunc(f.Routes, func(r feature.Route) bool { return r.ID == id }); i >= 0 {
-			check(m.t, f.Routes[i].Handler.Serve(w, req))
-		}
-	}
-	check(m.t, json.Unmarshal(w.Body.Bytes(), &answer))
-	return answer
 }
 
 func (c *company) setHeartbeat() {

@@ -339,7 +339,7 @@ func (m *manager) addRoutes() {
 		return m.api.Features()[slices.IndexFunc(m.api.Features(), func(f feature.Feature) bool { return f.Name == name })]
 	}
 	for _, f := range []feature.Feature{
-		named("overview"), named("deploys"), named("weekly message"),
+		named("overview"), named("deploys"), named("weekly message"), named("marks"),
 		traffic.API{Reader: traffic.Reader{Metrics: m.telemetry, Recent: new(tally.Recent)}, Catalog: m.catalog(), Services: m.view.Services, Names: names}.Feature(),
 		live.API{Activity: m.view.Activity, ServiceAt: names.NameOf}.Feature(),
 		nodes.API{View: m.view}.Feature(),

@@ -20,6 +20,21 @@ func TestSeveralFaults(t *testing.T) {
 	playTeams(t, uint64(len(scenes)), uint64(len(scenes)))
 }
 
+// One of two replicas reports the denials at two endpoints first, after a few usual ones.
+func TestTheFirstReplicaToReportIsNotBlamed(t *testing.T) {
+	setup := teamSetup{replicas: 2, period: 30 * sec, rate: 10, warmUp: 490 * sec}
+	readChat(t, 28, setup, outage{"cart", 420 * sec, 1, []response{lockedOut}}, func(r *reading) {
+		for _, l := range r.lines {
+			if l.has("only on") {
+				r.untrue(l, "blames a replica, although all have had the fault")
+			}
+		}
+		if got, want := int(r.report.incidents[0].Requests), len(r.harms[0].visits); got < want {
+			r.fail("the incident has %d of %d rejected requests", got, want)
+		}
+	})
+}
+
 // TestMessageRegressions plays scenes that once had an untrue message.
 func TestMessageRegressions(t *testing.T) {
 	for name, c := range map[string]struct {

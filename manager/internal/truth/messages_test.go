@@ -21,6 +21,9 @@ func TestMessagesAreTrue(t *testing.T) {
 		return
 	}
 	playTeams(t, *firstSeed, *seedCount)
+	for seed := *firstSeed; seed < *firstSeed+*seedCount; seed++ {
+		t.Run(fmt.Sprint("marks of seed ", seed), func(t *testing.T) { playMarked(t, seed) })
+	}
 }
 
 func playTeams(t *testing.T, first, count uint64) {

@@ -45,6 +45,8 @@ type API struct {
 	SilencedUntil func(binnacle.Group) time.Time
 	// SpentBudgets returns the names of the objectives of a group that are missed.
 	SpentBudgets func(binnacle.Group) []string
+	// MarkCounts returns how many marks of endpoints each group has. It may be nil.
+	MarkCounts func() map[binnacle.Group]int
 	// LatestDeploys returns the last deploy of each group.
 	LatestDeploys func(context.Context) ([]api.Deploy, error)
 

@@ -6,7 +6,7 @@
 // until its failures have ended.
 //
 // Package failures measures that traffic. account.go decides what people hear of it, and usual.go what they hear
-// of a backend's usual 4xx.
+// of a backend's usual 4xx. marks.go spares them the failures of optional endpoints.
 package fixedrules
 
 import (
@@ -27,6 +27,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/failures"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/importance"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
 )
 
@@ -46,6 +47,7 @@ type Options struct {
 	// Incidents returns those of the traffic that last or have just ended.
 	Incidents func() []api.Incident
 	Describe  func(api.Incident, wording.Failures) api.Incident
+	Marks     func() importance.Table
 	// Wake has the receivers look at the alerts again. It must not block.
 	Wake func()
 	Log  *slog.Logger
@@ -78,6 +80,7 @@ type alertCase struct {
 	raised time.Time
 	isOver bool
 	findings
+	leniency
 }
 
 // New returns a Reviewer whose Feature must run.
@@ -120,17 +123,25 @@ func (r *Reviewer) Review(a api.Alert, isOpen bool) (api.Incident, bool) {
 	if isOpen {
 		c.asked = time.Now()
 	}
-	return c.account, !c.isUnread || len(c.account.Summary) > 0
+	return c.told(), !c.isUnread || len(c.account.Summary) > 0
 }
 
-// Lasting returns some alerts without those whose failures have ended.
-func (r *Reviewer) Lasting(alerts []api.Alert) []api.Alert {
+// Lasting returns some alerts that fire, without those whose failures have ended, and as severe as the marks allow.
+func (r *Reviewer) Lasting(alerts []api.Alert) (lasting []api.Alert) {
+	hasMarks := len(alerts) > 0 && !r.o.Marks().IsEmpty()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(alerts), func(a api.Alert) bool {
-		s, isFixed := subjectOf(a)
-		return isFixed && r.cases[s] != nil && r.cases[s].isOver
-	})
+	for _, a := range alerts {
+		passes := true
+		if s, isFixed := subjectOf(a); isFixed && r.caseLocked(s, a) != nil {
+			a, passes = r.cases[s].passOn(a, hasMarks)
+			passes = passes && !r.cases[s].isOver
+		}
+		if passes {
+			lasting = append(lasting, a)
+		}
+	}
+	return lasting
 }
 
 // Places returns the account of an alert with its endpoints and backends. It reports false if there is none.
@@ -142,7 +153,7 @@ func (r *Reviewer) Places(a api.Alert) (api.Incident, bool) {
 	if !isFixed || c == nil || len(c.account.Summary) == 0 {
 		return api.Incident{}, false
 	}
-	in := c.account
+	in := c.told()
 	in.Endpoints = c.query.Endpoints
 	in.Backends = nil
 	for _, reason := range c.failures.Reasons {
@@ -175,7 +186,8 @@ func (r *Reviewer) isCoveredLocked(s subject) bool {
 	backend := c.mostBlamed()
 	own := r.cases[subject{group: s.group, backend: backend}]
 	ofAny := r.cases[subject{backend: backend, isOfAnyGroup: true}]
-	return backend != "" && (own.tellsOf(s.group) || ofAny.tellsOf(s.group))
+	covers := func(other *alertCase) bool { return other.tellsOf(s.group) && (c.isMild() || !other.isMild()) }
+	return backend != "" && (covers(own) || covers(ofAny))
 }
 
 // tellsOf reports whether a case has an account of a group that lasts. c may be nil.
@@ -205,7 +217,7 @@ func (r *Reviewer) attention([]api.Node) (lines []api.Trouble) {
 	for s, c := range r.cases {
 		isAdvice := c.account.Severity == api.Warning
 		if c.lasts() && !r.isCoveredLocked(s) && (isAdvice || !alerting.IsCovered(c.alert, incidents)) {
-			lines = append(lines, lineOf(c.alert, c.account))
+			lines = append(lines, lineOf(c.alert, c.told()))
 		}
 	}
 	for _, a := range firing {
@@ -264,10 +276,19 @@ func (r *Reviewer) reviewAll(ctx context.Context) (err error) {
 	alerts := slices.Concat(r.o.Firing(), r.o.Pending())
 	isResting := now.Before(r.restsUntil)
 	recent := new(tally.Recent)
+	marks := r.o.Marks()
 	var hasNews bool
 	for s, c := range cases {
 		v := review{Options: &r.o, subject: s, alertCase: c, now: now, recent: recent}
 		v.isCovered = alerting.IsCovered(c.alert, incidents) || yields(s, cases, alerts)
+		if c.raised.Equal(now) && !c.hasPaged && !(isResting && c.isJudged) {
+			optional, judgeErr := v.judge(ctx, marks) // Failures that cannot be read are not known to be optional.
+			err = errors.Join(err, judgeErr)
+			hasNews = hasNews || (!c.isJudged && !marks.IsEmpty()) || optional != c.optional
+			r.mu.Lock()
+			r.cases[s].isJudged, r.cases[s].optional = true, optional
+			r.mu.Unlock()
+		}
 		if isResting && (c.canWait(now) || v.isCovered) {
 			continue
 		}
@@ -318,6 +339,9 @@ func (r *Reviewer) dueCases(now time.Time) map[subject]alertCase {
 	})
 	copies := map[subject]alertCase{}
 	for s, c := range r.cases {
+		if isQuiet := !c.raised.Equal(now) && !c.lasts(); isQuiet && c.hasPaged {
+			c.leniency = leniency{}
+		}
 		copies[s] = *c
 	}
 	return copies

@@ -30,7 +30,7 @@ func (w *Watcher) Story(a api.Alert, of api.Incident, admits func(binnacle.Group
 	}
 	s.IsHeld, s.CalmSince = in.IsHeld, in.CalmSince
 	// The alert follows its incident only with the next evaluation, so a warning would be repeated in a moment.
-	isOvertaken := a.Severity() == api.Warning && (in.IsImminent || (in.Severity == api.Critical && !in.IsUnreported()))
+	isOvertaken := a.Severity() == api.Warning && (in.IsImminent || (in.Severity == api.Critical && !in.IsUnreported() && !in.IsLowered()))
 	s.IsCovered = in.Until.IsZero() && (in.IsUnconfirmed || isOvertaken)
 	if len(in.Causes) > 0 {
 		// A stock gateway often exports only this often.

@@ -25,6 +25,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/evidence"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/importance"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/detector"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/episodes"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
@@ -68,6 +69,8 @@ type Options struct {
 	Gateways Gateways
 	// Services returns the names of the groups.
 	Services func() services.Directory
+	// Marks returns those of vital and optional endpoints.
+	Marks func() importance.Table
 	// IsLooping reports whether the gateways of some groups are in a crash loop.
 	IsLooping func([]binnacle.Group) bool
 	// Deploys lists those that have started within a range.
@@ -135,7 +138,7 @@ func open(ctx context.Context, now time.Time, o Options) (w *Watcher, err error)
 	w.counter = counter{traffic: o.Traffic, secret: o.Secret, asked: make(chan struct{}, 1), latest: map[binnacle.Group]answer{}}
 	w.keeper = newKeeper(w)
 	w.detector, err = detector.Open(now, detector.Options{
-		Dir: o.Dir, Secret: o.Secret, Traffic: o.Traffic, Revoked: o.Revoked, Endpoints: o.Endpoints, Log: o.Log,
+		Dir: o.Dir, Secret: o.Secret, Traffic: o.Traffic, Revoked: o.Revoked, Endpoints: o.Endpoints, Marks: o.Marks, Log: o.Log,
 	})
 	if err != nil {
 		return nil, err
@@ -266,6 +269,7 @@ func (w *Watcher) standingFacts(now time.Time, s *episodes.State) episodes.Facts
 	}
 	facts.BackendDeploys = w.o.BackendDeploys
 	facts.BackendDeploys.Incidents = w.records
+	facts.Marks = w.marks()
 	facts.Sightings, facts.Agents, facts.Users = w.tracer.answers()
 	for _, in := range s.Incidents {
 		for _, g := range in.Groups {

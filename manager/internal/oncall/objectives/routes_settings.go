@@ -42,7 +42,7 @@ func (a API) settingFor(ctx context.Context, req api.ObjectiveSetting, choice se
 	if err := set.check(); err != nil {
 		return set, nil, httpkit.Fail(http.StatusBadRequest, "%v", err)
 	}
-	if set.Group, err = chooseOne(s.o.Services(), choice); err != nil {
+	if set.Group, err = feature.OneGroup(s.o.Services(), choice, "objective"); err != nil {
 		return set, nil, err
 	}
 	if set.Name, notices, err = a.endpointOf(ctx, set); err != nil {

@@ -63,43 +63,9 @@ func checked(d services.Directory, c services.Choice, unnamed bool) (services.Ch
 	return c, nil
 }
 
-// resolve returns the groups of a choice. A former name of a service stands for its present one.
-func resolve(d services.Directory, c services.Choice) filter.Groups {
-	groups := d.Resolve(c)
-	heirs := d.Heirs()
-	groups.Only = slices.Clone(groups.Only)
-	for i, g := range groups.Only {
-		groups.Only[i] = heirs.Of(g)
-	}
-	return groups
-}
-
 func groupsOf(r *http.Request) (filter.Groups, error) {
 	choice, err := choiceOf(r)
-	return resolve(feature.Services(r), choice), err
-}
-
-// chooseOne returns the one group for which a choice sets an objective.
-func chooseOne(d services.Directory, c services.Choice) (binnacle.Group, error) {
-	chosen := resolve(d, c)
-	heirs := d.Heirs()
-	groups := slices.DeleteFunc(d.Select(services.Choice{}).Groups, func(g binnacle.Group) bool { return !chosen.Has(g) || heirs.Of(g) != g })
-	switch selected := d.Select(c); {
-	case len(groups) == 0:
-		return "", httpkit.Fail(http.StatusBadRequest, "No gateway of such a service has reported.%s", services.Offer("service", d.Strings()))
-	case len(groups) > 1:
-		return "", ambiguous(d, groups)
-	case selected.Others != nil && c.Groups.Only == nil:
-		return "", httpkit.Fail(http.StatusBadRequest, "%s. %s To set one objective for all of them, use --group %s.",
-			selected.Shared(), selected.Remedy(), filter.GroupText(groups[0]))
-	}
-	return groups[0], nil
-}
-
-func ambiguous(d services.Directory, groups []binnacle.Group) error {
-	members := d.Select(services.Choice{Groups: filter.Groups{Only: groups}}).Members
-	return httpkit.Fail(http.StatusBadRequest, "An objective belongs to one service in one environment, so choose one of: %s",
-		strings.Join(services.Directory(members).Flags(), "; "))
+	return feature.PresentGroups(feature.Services(r), choice), err
 }
 
 // find returns the objective that a request names. It returns that of the group default unless exactly one
@@ -121,7 +87,7 @@ func find(r *http.Request, known []api.ObjectiveID) (api.ObjectiveID, error) {
 	case len(groups) == 1:
 		id.Group = groups[0]
 	case len(groups) > 1:
-		return id, ambiguous(feature.Services(r), groups)
+		return id, feature.Ambiguous(feature.Services(r), groups, "objective")
 	case len(chosen.Only) > 0:
 		id.Group = chosen.Only[0]
 	case chosen.Narrows():

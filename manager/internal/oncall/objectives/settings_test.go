@@ -12,6 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/verdicts"
 )
 
@@ -48,7 +49,7 @@ func TestChooseOne(t *testing.T) {
 		var g binnacle.Group
 		choice, err := checked(d, services.ChoiceOf(params), params.Has("unnamed"))
 		if err == nil {
-			g, err = chooseOne(d, choice)
+			g, err = feature.OneGroup(d, choice, "objective")
 		}
 		got := "group=" + string(g) + "."
 		if err != nil {

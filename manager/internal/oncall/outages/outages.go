@@ -30,9 +30,10 @@ type Episode struct {
 	Planned timerange.Spans
 }
 
-// IsOutage reports whether requests have failed, were abandoned or refused, or did not arrive, and that was critical.
+// IsOutage reports whether requests have failed, were abandoned or refused, or did not arrive, and that was critical
+// without marks.
 func (e *Episode) IsOutage() bool {
-	return e.Severity == api.Critical && (e.Kind == api.IncidentFailing || e.Kind == api.IncidentNoTraffic) && !e.IsUsual
+	return cmp.Or(e.Marked.Without, e.Severity) == api.Critical && (e.Kind == api.IncidentFailing || e.Kind == api.IncidentNoTraffic) && !e.IsUsual
 }
 
 // ByEndpoint returns a part of an episode for each endpoint, and one for all that it does not list. Without counts by

@@ -10,6 +10,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/paths/routing"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/importance"
 )
 
 // This file reads the names of services, environments, endpoints and kinds as people type them.
@@ -84,13 +85,7 @@ func shapeOf(route string) string {
 	if routing.IsWildcard(route) || !strings.ContainsAny(route, "{:") {
 		return route
 	}
-	segments := strings.Split(route, "/")
-	for i, s := range segments {
-		if strings.HasPrefix(s, ":") || (strings.HasPrefix(s, "{") && strings.HasSuffix(s, "}")) {
-			segments[i] = "{}"
-		}
-	}
-	return strings.Join(segments, "/")
+	return importance.ShapeOf(route)
 }
 
 func (m *matcher) namesKind(kind api.IncidentKind) bool {

@@ -98,6 +98,8 @@ var deeds = map[string]deed{
 	"POST /v1/receivers/test":                   {"test", "tested", "the settings of a receiver"},
 	"POST /v1/alerts/test":                      {"send", "sent", "a test alert"},
 	"PATCH /v1/alert-settings":                  {"change", "changed", "[the setup of alerts]"},
+	"PUT /v1/marks":                             {"set", "set", "[the mark of an endpoint]"},
+	"DELETE /v1/marks":                          {"remove", "removed", "[the mark of an endpoint]"},
 	"PUT /v1/objectives":                        {"set", "set", "[an objective]"},
 	"DELETE /v1/objectives":                     {"delete", "deleted", "[an objective]"},
 	"PUT /v1/setup/{id}/dismissal":              {"dismiss", "dismissed", "a setup step"},

@@ -12,6 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/importance"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -27,7 +28,9 @@ type Options struct {
 	Revoked func(g binnacle.Group, name string, since time.Time) bool
 	// Endpoints lists the endpoints of a revision.
 	Endpoints func(context.Context, binnacle.Group, binnacle.Revision) ([]api.Endpoint, error)
-	Log       *slog.Logger
+	// Marks returns those of vital endpoints. It may be nil.
+	Marks func() importance.Table
+	Log   *slog.Logger
 }
 
 // A Detector learns what is usual, and finds harm. It has no clock. One goroutine may call Tick, and
@@ -84,11 +87,16 @@ func (d *Detector) Tick(ctx context.Context, now time.Time, isWhole, isExpected 
 			err = d.findLateStart(ctx, g, now)
 		}
 	}
+	var marks importance.Table
+	if d.o.Marks != nil {
+		marks = d.o.Marks()
+	}
 
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for name, g := range d.judge.groups {
 		g.isExpected = expected[name]
+		g.marks = marks
 	}
 	return d.judge.judge(now, whole), err
 }

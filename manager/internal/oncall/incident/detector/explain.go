@@ -388,12 +388,21 @@ func (w *window) isAheadOfOthers(place harm.Subject) bool {
 	if place.Node == "" {
 		return false
 	}
-	var first *report
+	harmed := map[*report]float64{}
+	var most float64
 	w.each(place, func(p *report, r *row) {
-		if first == nil && r.symptom == w.symptom {
-			first = p
+		if r.symptom == w.symptom {
+			harmed[p] += r.n
+			most = max(most, harmed[p])
 		}
 	})
+	// A few usual rejections or failures are not its first harm.
+	const strayParts = 10
+
+	var first *report
+	if i := slices.IndexFunc(w.reports, func(p *report) bool { return harmed[p] > most/strayParts }); i >= 0 {
+		first = w.reports[i]
+	}
 	if first == nil || !first.isLong() {
 		return false
 	}

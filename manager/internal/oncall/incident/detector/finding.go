@@ -24,6 +24,7 @@ func (c *cause) finding(g *group) harm.Finding {
 	f.Reach = harm.Ratio{Requests: c.around, Harmed: c.recent.Harmed}.Share()
 	f.Harmed += (c.unseen-c.madeUp)*c.all.Excess(c.Usual)/max(c.seconds, 1) - min(c.harmed, c.all.Harmed-c.all.Excess(c.Usual))
 	f.MayBeCritical = !c.mayBeClump && c.injury(g) != nuisance
+	f.IsOnTop = c.Symptom.IsEarned() && c.lostOf(g, extent{share: c.Share, requests: c.harmed}) == 0
 	c.isReported = true
 	f.IsImminent = c.isImminent && !c.Critical
 	if c.isServedAgain() {

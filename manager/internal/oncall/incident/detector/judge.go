@@ -10,6 +10,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/importance"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -58,6 +59,7 @@ type group struct {
 	idle    idleness
 	// isExpected is set while its gateways are expected to report, also if they do not.
 	isExpected bool
+	marks      importance.Table
 	// recalled is the hour for which the stored history was last read.
 	recalled time.Time
 	// revision is the one that a node last began to run, and revised is when. newest is the highest of all.
@@ -388,6 +390,7 @@ func (g *group) test(now time.Time, whole bool) (alarms []alarm) {
 			if t.step == 0 && t.excursion == nil {
 				continue
 			}
+			t.isVital = p.Subject.IsEndpoint() && g.marks.IsVital(p.Subject.Group, p.Subject.Method, p.Subject.Route)
 			if !whole && t.excursion != nil { // The successes of the other gateways can end it now.
 				t.skipLearningClump()
 			}

@@ -1,6 +1,7 @@
 package detector
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
@@ -26,12 +27,36 @@ func (j *judge) review(g *group, c *cause, now time.Time) {
 		return
 	}
 	score := harm.Ratio{Requests: all, Harmed: current.Excess(c.Usual)}.Above(harm.BaseShare) - cost(c.Place)
-	for _, p := range w.explain() {
+	parts := w.explain()
+	for _, p := range parts {
 		if p = w.withoutBystanders(p); p.place != c.Place && p.beats(score) && w.holds(p, c) {
 			w.takeOver(p, now)
 			return
 		}
 	}
+	if c.Place.Node != "" && w.areOnAllNodes(parts, c, score) {
+		wider := c.Place
+		wider.Node = ""
+		all, _ := w.requests(wider)
+		p, _ := w.rate(wider, harm.Ratio{Requests: all, Harmed: w.sum(wider, anyRow)}, cmp.Or(g.profiles[wider], g.profile))
+		w.takeOver(p, now)
+	}
+}
+
+// areOnAllNodes reports whether several parts without a node hold the harm of a cause, and together explain it better.
+// Its node has then only reported first.
+func (w *window) areOnAllNodes(parts []part, c *cause, score float64) bool {
+	owned := func(r placedRow) bool { return r.owner == c }
+	var together part
+	var held float64
+	for _, p := range parts {
+		own := w.sum(p.place, owned)
+		if isShared := p.Harmed-own >= leastHarmed; p.place.Node == "" && own > 0 && isShared {
+			together.score += p.score
+			held += own
+		}
+	}
+	return together.beats(score) && held >= harm.NearlyAll*w.sum(c.Place, owned)
 }
 
 // hasShrunk reports whether a cause that harmed several endpoints is over at all but one. current has

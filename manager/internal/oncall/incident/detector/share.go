@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/importance"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -109,6 +110,8 @@ type tracker struct {
 	// excused is the share that strangers cause at present.
 	excused   float64
 	excursion *excursion
+	// isVital says that its subject is an endpoint with that mark.
+	isVital bool
 }
 
 // expected returns the highest share that the usual traffic makes plausible.
@@ -119,12 +122,17 @@ func (t *tracker) expected() float64 {
 		borrowedHarm = 8
 		// A share of 1 would leave nothing to test against.
 		maxExpectedShare = 0.999
+		// A tenth of slow requests must stand out at a vital endpoint, unless its history has that many.
+		leastOfVital = 0.02
 	)
 
 	if t.excursion != nil {
 		return t.excursion.usual
 	}
 	first, least := priorOf(&t.Symptom)
+	if t.isVital {
+		least = min(least, leastOfVital)
+	}
 	u := t.Usual.Single
 	p := max((u.Harmed+math.Sqrt(u.Harmed)+1)/(u.Requests+1/first), least, t.excused)
 	if t.like != nil {
@@ -353,7 +361,8 @@ func (t *tracker) matters(r harm.Ratio) bool {
 	if r.Share() >= outageShare {
 		least /= 2
 	}
-	return r.Excess(usual) >= least && r.Share() >= min(2*usual, (1+usual)/2) && (t.Symptom.Class != harm.Slow || r.Share() >= minSlowShare)
+	isSlowEnough := r.Share() >= minSlowShare || (t.isVital && r.Share() >= importance.VitalShare)
+	return r.Excess(usual) >= least && r.Share() >= min(2*usual, (1+usual)/2) && (t.Symptom.Class != harm.Slow || isSlowEnough)
 }
 
 // lasts reports whether the harm is more than one short clump: it adds up to over five seconds of

@@ -6,11 +6,16 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/importance"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
-// certain is evidence that nothing outweighs.
-const certain = math.MaxFloat64
+const (
+	// certain is evidence that nothing outweighs.
+	certain = math.MaxFloat64
+	// Rejections that need only presumedEvidence are taken for those of clients, unless there is evidence against that.
+	presumedEvidence = -1.5
+)
 
 // harms reports whether the requests of an alarm are those of clients who were being served. It
 // excuses those that prove to be the work of strangers.
@@ -46,6 +51,10 @@ func (g *group) harms(p *profile, t *tracker, c *chart, now time.Time) (ofClient
 	if needed >= displacedEvidence && c.Share() < smallShare { // the rate before is not known that well
 		needed += 2
 	}
+	isVital := t.deniesVital(c)
+	if isVital {
+		needed = presumedEvidence
+	}
 	sample := p.Volume.sample(c)
 	evidence := sample.Displaced()
 	retried := sample
@@ -74,12 +83,22 @@ func (g *group) harms(p *profile, t *tracker, c *chart, now time.Time) (ofClient
 	}
 	ok = evidence >= needed && t.excursion != nil
 	switch {
-	case known:
+	case known, isVital:
 		return certain, ok
 	case p.Subject.Node != "": // its part of the traffic may have changed
 		return min(evidence, displacedEvidence), ok
 	}
 	return evidence, ok
+}
+
+// deniesVital reports whether the rejections of an alarm are about to be sustained at a vital endpoint. A rate is
+// seldom known well enough to prove the loss of a third, so those need no proof. A limit may be one client's.
+func (t *tracker) deniesVital(c *chart) bool {
+	// A chart also has the time before the harm.
+	const leastShare = 0.75 * importance.VitalShare
+
+	isSustained := c.Share() >= leastShare && c.last.Sub(c.onset) >= importance.VitalTime/2
+	return t.isVital && isSustained && !t.Symptom.IsEarned()
 }
 
 // isShutOut reports whether a subject that used to be served now gets nothing. That needs
@@ -158,9 +177,6 @@ func (p *profile) isCrowdedOut() bool {
 // known says that they are of consumers, and spread that they are at several endpoints. Strangers
 // have no consumer, and those with a credential seldom follow the traffic.
 func proofFor(s *harm.Symptom, known, spread bool) float64 {
-	// Such rejections are taken for those of clients, unless there is evidence against that.
-	const presumedEvidence = -1.5
-
 	switch {
 	case s.Status != http.StatusTooManyRequests && ((spread && !s.LacksCredentials()) || (known && s.Status != http.StatusNotFound)):
 		return presumedEvidence

@@ -40,7 +40,7 @@ func (m *maker) followBurns() (hasChanged bool) {
 		in := m.incidentOfBurn(&b.Objective)
 		isDue := b.State == api.ObjectiveBurning && m.Now.Sub(b.Seen) >= burnPatience && !m.isAfterglow(&b.Objective)
 		switch {
-		case in != nil && in.Severity == api.Critical:
+		case in != nil && in.Severity == api.Critical && !(isDue && in.hasMark()):
 		case !isDue:
 			continue
 		case in == nil:
@@ -80,6 +80,7 @@ func (in *Incident) escalate(because string) {
 	for _, e := range in.episodes {
 		if e.lasts() {
 			e.Severity, e.worst.Severity = api.Critical, api.Critical
+			e.setMarked(api.MarkEffect{})
 			e.Summarize()
 		}
 	}

@@ -33,7 +33,13 @@ func (m *maker) describe(in *Incident, e *episode) {
 		got.Wording.Subject = wording.Estimated(got.Wording.Subject)
 	}
 	m.takeShare(e, &got)
-	got.Severity = e.severityAfter(got.Severity, in.released.IsZero() || in.released.Equal(m.Now))
+	without := e.severityAfter(got.Severity, in.released.IsZero() || in.released.Equal(m.Now))
+	got.Severity, got.Marked = m.withMarks(in, e, without)
+	if got.Severity == e.Severity {
+		e.setMarked(got.Marked)
+	} else if got.Severity == api.Critical {
+		e.raised = m.Now
+	}
 	unknown := len(got.Endpoints) == 0 && len(e.Endpoints) > 0 && !e.worded.IsZero() // as after a restart
 	isWorse := got.Severity != e.Severity || got.Size.Exceeds(e.Size)
 	hasMoved := got.HasMoved(&e.Record) || got.Wording.Others != e.Wording.Others
@@ -80,8 +86,8 @@ func (e *episode) noteWorst(now time.Time) {
 	e.former = append(earlier, moment{now, e.worst})
 }
 
-// severityAfter returns the severity of an episode whose findings have some. It never falls, because that would
-// resolve its alert and fire another. The counts apply the table of critical harm to all its failures, of which each
+// severityAfter returns the severity, without marks, of an episode whose findings have some. It never falls, because that
+// would resolve its alert and fire another. The counts apply the table of critical harm to all its failures, of which each
 // finding has only a part, and to its own part of a finding that it shares.
 func (e *episode) severityAfter(found api.Severity, isUntold bool) api.Severity {
 	// Harm that has kept its pace for this long is judged by its next minute, if that saves a second message.
@@ -97,7 +103,7 @@ func (e *episode) severityAfter(found api.Severity, isUntold bool) api.Severity 
 	mayBeCritical := slices.ContainsFunc(e.findings, func(f harm.Finding) bool { return f.MayBeCritical && f.HarmKind() == api.HarmFailed })
 	isOverTable := e.isMeasured && detector.IsCritical(e.kind(), got.UnusualShare, got.usual, requests, lasted)
 	isOwn := slices.ContainsFunc(e.findings, func(f harm.Finding) bool { return f.Critical && (!e.isShared || f.Within(e.has) == 1) })
-	if e.Severity == api.Critical || isOwn || (isOverTable && (found == api.Critical || (isFailure && mayBeCritical))) {
+	if e.Unmarked() == api.Critical || isOwn || (isOverTable && (found == api.Critical || (isFailure && mayBeCritical))) {
 		return api.Critical
 	}
 	return api.Warning

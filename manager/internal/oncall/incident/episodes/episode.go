@@ -9,6 +9,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/importance"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 )
@@ -52,6 +53,11 @@ type episode struct {
 	// isNews says that people are still to hear of it.
 	isNews bool
 	worded time.Time
+	// exposures has what it has done at each endpoint, and raised is when it became critical.
+	exposures []importance.Exposure
+	raised    time.Time
+	// isOptional says that marks keep it from becoming critical.
+	isOptional bool
 
 	// searches find its requests at each of its endpoints.
 	searches []api.RequestQuery

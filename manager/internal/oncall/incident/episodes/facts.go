@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/importance"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
@@ -37,6 +38,7 @@ type Facts struct {
 	// Stored has the latest record of each key that is open in the history, or that the last result has.
 	Stored map[string]history.Record
 	Names  wording.Names
+	Marks  importance.Table
 	// Unmanaged has the groups whose gateways only send telemetry, and Looping those in a crash loop.
 	Unmanaged, Looping map[binnacle.Group]bool
 }

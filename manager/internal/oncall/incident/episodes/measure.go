@@ -24,6 +24,8 @@ type figures struct {
 	sum         harm.Sum
 	atEndpoints map[api.IncidentEndpoint]float64
 	lost        float64
+	// impacts has what marks ask about those endpoints. It is set while the episode lasts.
+	impacts map[api.IncidentEndpoint]impact
 	// selections find those requests among the traces.
 	selections []harm.Selection
 	// usual is the share that the course was tested against.
@@ -89,6 +91,8 @@ func (m *maker) measure(cl *claim, c *Counted) figures {
 	stepLater := failures.Period{Since: during.Since.Add(tally.Step), Until: during.Until.Add(tally.Step)}
 	got.lacksExports = len(e.gapsIn(c, stepLater, losesRequests)) > 0
 	if e.lasts() {
+		// The share of an endpoint is that of all gateways.
+		got.impacts = view{c.Edges, c.Steps, cl.cells, v.kind}.impacts(&got, during)
 		// One export makes up for the time in which the manager was away.
 		v.findSplits(e, &got, append(s.Pauses, failures.Period{Until: m.started.Add(c.Blur / 2)}))
 	} else {

@@ -51,12 +51,14 @@ func (in *Incident) hasHad(e *episode) bool {
 // noteDoubts sets IsImminent and CalmSince from the findings that last.
 func (in *Incident) noteDoubts(now time.Time) {
 	var findings harm.Cluster
+	var isImminent bool
 	for _, e := range in.episodes {
 		findings = append(findings, e.findings...)
+		mayBeCritical := !e.isOptional && slices.ContainsFunc(e.findings, func(f harm.Finding) bool { return f.IsImminent })
+		isImminent = isImminent || mayBeCritical
 	}
 	isYoung := now.Sub(in.episodes[0].detected) < imminentWithin
-	in.IsImminent = isYoung && in.Severity == api.Warning &&
-		slices.ContainsFunc(findings, func(f harm.Finding) bool { return f.IsImminent })
+	in.IsImminent = isYoung && in.Severity == api.Warning && isImminent
 	if in.released.IsZero() && !in.IsImminent {
 		in.released = now
 	}
@@ -148,7 +150,8 @@ func (s *State) HasNews(before *State) bool {
 		hasReopened := !old.Until.IsZero() && in.Until.IsZero()
 		isWorse := in.Severity != old.Severity || len(in.episodes) != len(old.episodes) || !in.Relapsed.Equal(old.Relapsed)
 		for j := 0; !isWorse && j < len(in.episodes); j++ {
-			isWorse = !in.episodes[j].Announced.Equal(old.episodes[j].Announced) || in.episodes[j].Severity != old.episodes[j].Severity
+			isWorse = !in.episodes[j].Announced.Equal(old.episodes[j].Announced) || in.episodes[j].Severity != old.episodes[j].Severity ||
+				in.episodes[j].Marked != old.episodes[j].Marked
 		}
 		return isReleased || hasReopened || isWorse || in.NewOrigins(&old.Record) != nil
 	})

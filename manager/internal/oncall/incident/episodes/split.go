@@ -195,6 +195,7 @@ func (m *maker) spread(in *Incident, e *episode, s spread) {
 func (m *maker) cut(in *Incident, e *episode, until, since time.Time) *episode {
 	next := m.successor(in, e, since)
 	next.endpoints = limits{}
+	next.exposures = e.exposures
 	for _, at := range e.harmedEndpoints() {
 		next.endpoints[at] = e.limitAt(at)
 	}
@@ -209,6 +210,9 @@ func (m *maker) cut(in *Incident, e *episode, until, since time.Time) *episode {
 		if i == 0 || !old.at.After(until) {
 			e.worst = old.worst
 		}
+	}
+	if e.worst.Severity == e.Severity {
+		e.worst.Marked = e.Marked
 	}
 	e.passOnOrigins(next)
 	e.close(until)

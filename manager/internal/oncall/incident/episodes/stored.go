@@ -81,6 +81,7 @@ func (s *State) episodeFrom(r history.Record, written time.Time) *episode {
 	}
 	e := &episode{Record: r, worst: r, id: s.nextID(), past: h, harm: h, blamed: r.Backends, endpoints: limits{}}
 	e.former = []moment{{written, r}}
+	e.exposures = r.Exposures
 	e.floor, e.reached = r.Since, r.Until
 	e.detected, e.worded, e.toldUntil = r.Since, written, written
 	e.isSettled = !e.lasts()

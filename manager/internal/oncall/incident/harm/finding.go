@@ -54,6 +54,8 @@ type Finding struct {
 	// Reach is the part of its group's requests that it harms.
 	Reach    float64
 	Harmless bool
+	// IsOnTop says that it is a limit which rejects only requests that come on top of the usual ones.
+	IsOnTop bool
 	// Confined says that only its nodes are harmed.
 	Confined bool
 	// IsLate says that most of its harm has arrived late.
@@ -90,6 +92,9 @@ func (f *Finding) SlowFrom() time.Duration {
 	between := time.Duration(math.Sqrt(f.Usually*f.Took) * float64(time.Second))
 	return max(between.Round(time.Millisecond), shortest)
 }
+
+// HarmsClients reports whether a finding has requests that arrived, and whose clients have not earned what they got.
+func (f *Finding) HarmsClients() bool { return !f.Harmless && !f.IsOnTop && f.Symptom.Class != Missing }
 
 // HarmKind returns what the clients of a finding have got.
 func (f *Finding) HarmKind() api.HarmKind {

@@ -190,7 +190,7 @@ func expired(all []*Stored, now time.Time) (ids []string) {
 	count := map[class]int{}
 	oldest := now.AddDate(0, -keepMonths, 0)
 	for i, s := range all {
-		c := class{s.OfTraffic(), s.OfTraffic() && s.Severity == api.Critical}
+		c := class{s.OfTraffic(), s.OfTraffic() && s.wasCritical()}
 		if count[c]++; i > 0 && !s.Until.IsZero() && (s.Until.Before(oldest) || count[c] > maxKept) {
 			ids = append(ids, s.ID)
 		}

@@ -21,6 +21,9 @@ func (r *Record) MakeCard() api.IncidentCard {
 		card.Cause = strings.TrimLeft(r.Summary[at].Text, ",: ") + r.Summary[at+1].Text
 		card.Findings = r.Summary[at+causeAndPeriod+1:]
 	}
+	if r.Marked.Lowered {
+		card.Worst = api.Critical
+	}
 	for _, p := range ranked(r.Parts) {
 		if alerting.Worse(p.Severity, card.Worst) {
 			card.Worst = p.Severity

@@ -131,7 +131,7 @@ func plan(open map[string]Stored, current []Record, now, started time.Time) (ent
 	for _, r := range current {
 		old, isOpen := open[r.Key]
 		isUrgent := r.AllClear.After(old.AllClear) || r.Relapsed.After(old.Relapsed) || r.hasOtherOrigins(&old.Record) ||
-			r.Since.Before(old.Since)
+			r.Since.Before(old.Since) || r.Marked != old.Marked
 		isDue := isUrgent || now.Sub(old.Written) >= max(countEvery, now.Sub(r.Since)/countsPerAge)
 		switch {
 		case !r.Until.IsZero():
@@ -208,6 +208,7 @@ func (h *History) write(ctx context.Context, now time.Time, entries []entry) (sk
 		e.SilentGroups = nil
 		e.Scopes = nil
 		e.AtEndpoints = nil
+		e.SetExposures(nil)
 		e.Origins = nil
 		e.FormerOrigins = nil // an event is small
 		data, err := json.Marshal(e.Record)

@@ -14,6 +14,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/failures"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/importance"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
 )
@@ -38,6 +39,9 @@ type Record struct {
 	Counted time.Time `json:"counted,omitzero"`
 	// Selections find the counted requests among the traces. They are nil unless the store has counted them.
 	Selections []harm.Selection `json:"selections,omitempty"`
+	// Exposures has what an episode has done at some of its ExposureCount endpoints, as far as marks ask about that.
+	Exposures     []importance.Exposure `json:"exposures,omitempty"`
+	ExposureCount int                   `json:"exposure_count,omitempty"`
 	// FormerOrigins has the origins from before its cause returned, until traces show the present ones.
 	FormerOrigins []api.IncidentOrigin `json:"former_origins,omitempty"`
 	// Parts has its episodes, if there are several. Announced is set only in those.
@@ -140,6 +144,7 @@ func (r *Record) takeOver(old *Record) {
 func (r *Record) DescribeAs(o *Record) {
 	r.Kind = o.Kind
 	r.Severity = o.Severity
+	r.Marked = o.Marked
 	r.Cause = o.Cause
 	r.Reason = o.Reason
 	r.Link = o.Link

@@ -65,6 +65,7 @@ func Combine(parts []Record) Record {
 		r.Summary = append(r.Summary, api.Phrase{Text: " Its page lists " + words.Plural(more, "further episode") + "."})
 	}
 	r.Announced, r.Scopes, r.AtEndpoints, r.Selections = time.Time{}, nil, nil, nil
+	r.SetExposures(nil)
 	return r
 }
 
@@ -75,8 +76,8 @@ func ranked(parts []Record) []Record {
 		switch {
 		case lasts != b.Until.IsZero():
 			return a.Until.Compare(b.Until)
-		case a.Severity != b.Severity:
-			return cmp.Compare(a.Severity, b.Severity) // critical sorts before warning
+		case a.present() != b.present():
+			return cmp.Compare(a.present(), b.present()) // critical sorts before warning
 		case lasts:
 			return cmp.Or(cmp.Compare(harm.RankOf(a.Kind), harm.RankOf(b.Kind)), b.Announced.Compare(a.Announced))
 		}
@@ -115,7 +116,7 @@ func (r *Record) SetEpisodes() {
 	lead := ranked(r.AllParts())[0]
 	for i, p := range r.AllParts() {
 		e := api.IncidentEpisode{
-			Kind: p.Kind, Severity: p.Severity, Summary: p.Summary, Change: p.Change, Since: p.Since, Until: p.Until,
+			Kind: p.Kind, Severity: p.present(), Marked: p.Marked, Summary: p.Summary, Change: p.Change, Since: p.Since, Until: p.Until,
 			Cause: p.Cause, Reason: p.Reason, Origins: p.Origins, Rollout: p.Rollout, Ending: p.Ending, Announced: p.Announced,
 			Backends: p.Backends, BackendAddress: p.BackendAddress, Endpoints: p.Endpoints, EndpointCount: p.EndpointCount, Counts: p.CountsByKind(),
 			BackendDeploy: p.BackendDeploy,
@@ -132,9 +133,10 @@ func (r *Record) SetEpisodes() {
 			e.Title = p.MakeTitle()
 		}
 		r.Episodes = append(r.Episodes, e)
-		if p.Until.IsZero() && alerting.Worse(p.Severity, present) {
-			present = p.Severity
+		if p.Until.IsZero() && alerting.Worse(e.Severity, present) {
+			present = e.Severity
 		}
 	}
+	r.Marked = r.markedOf(cmp.Or(present, r.Severity))
 	r.Severity = cmp.Or(present, r.Severity)
 }

@@ -56,6 +56,9 @@ func observations(old, r *Record, now time.Time) (list []api.TimelineEntry) {
 	case r.Replaces(old) && (r.Wording != old.Wording || r.Cause != old.Cause):
 		add(now, "updated", what)
 	}
+	if text := wording.Marked(&r.Incident); text != "" && (old == nil || r.Marked != old.Marked) {
+		add(now, "updated", text)
+	}
 	for _, text := range r.NewOrigins(old) {
 		add(now, "origin", text)
 	}

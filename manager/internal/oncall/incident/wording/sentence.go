@@ -77,6 +77,9 @@ type Parts struct {
 func (w Parts) Phrases(in *api.Incident, returned time.Time) []api.Phrase {
 	hasReturned := in.Returns > 0 && in.Until.IsZero() && returned.After(in.Since)
 	list := []api.Phrase{{Text: w.Subject, Severity: in.Severity, Link: in.Link}}
+	if in.Marked.Lowered && in.Until.IsZero() {
+		list[0].Severity = api.Warning
+	}
 	if in.Returns > 0 {
 		w.Past += " intermittently"
 	}
@@ -98,6 +101,9 @@ func (w Parts) Phrases(in *api.Incident, returned time.Time) []api.Phrase {
 			verb = w.Others.Present
 		}
 		list = append(list, api.Phrase{Text: " " + w.Others.Subject + " " + verb + "."})
+	}
+	if text := Marked(in); text != "" {
+		list = append(list, api.Phrase{Text: " " + text})
 	}
 	if hasReturned {
 		list = append(list, api.Phrase{Text: " It first happened at "}, api.Phrase{Time: in.Since}, api.Phrase{Text: "."})

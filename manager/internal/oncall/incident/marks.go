@@ -1,0 +1,53 @@
+package incident
+
+import (
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/alerting"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/importance"
+)
+
+func (w *Watcher) marks() importance.Table {
+	if w.o.Marks == nil {
+		return importance.Table{}
+	}
+	return w.o.Marks()
+}
+
+// IsLowered reports whether an alert is that of an incident which a mark has lowered to a warning.
+func (w *Watcher) IsLowered(a api.Alert) bool {
+	if alerting.IncidentOf(a) == "" {
+		return false
+	}
+	in := w.withKey(alerting.Key(a))
+	return in != nil && in.IsLowered()
+}
+
+// TryMarks compares the severities that the incidents of a group's traffic would have had since some time, with two
+// tables of marks. It lists all that differ, the latest first.
+func (w *Watcher) TryMarks(g binnacle.Group, since time.Time, before, after importance.Table) (trial api.MarkTrial) {
+	heirs := w.services().Heirs()
+	for stored := range w.records(since, time.Time{}) {
+		if !stored.OfTraffic() || heirs.Of(stored.Group) != g {
+			continue
+		}
+		r := *stored
+		r.Group = g
+		trial.Total++
+		was, _ := r.SeverityWith(before)
+		becomes, isSure := r.SeverityWith(after)
+		switch {
+		case was != becomes:
+			changed := api.MarkedIncident{ID: r.ID, Title: r.MakeTitle(), Since: r.Since, Until: r.Until, Severity: was, Becomes: becomes}
+			trial.Incidents = append(trial.Incidents, changed)
+		case !isSure:
+			trial.Unknown++
+		}
+	}
+	trial.Changed = len(trial.Incidents)
+	slices.SortFunc(trial.Incidents, func(a, b api.MarkedIncident) int { return b.Since.Compare(a.Since) })
+	return trial
+}

@@ -1,0 +1,147 @@
+// The dialog that marks an endpoint. It shows which incidents the mark would have changed before it is saved.
+
+import { useEffect, useState } from "preact/hooks";
+import { type Action, setMark } from "../actions";
+import type { MarkLevel, MarkList, MarkSetting, MarkTrial } from "../api";
+import { send, versionOf } from "../client";
+import { Input, Radios, Select } from "../form/fields";
+import { Dialog } from "../form/form";
+import { useForm } from "../form/state";
+import { parseTime, plural, when } from "../format";
+import { lookup } from "../lookup";
+import { groupValue } from "../members";
+import type { Path } from "../need";
+import { withParams } from "../routes";
+import type { Store } from "../store";
+import { useChosenGroups, useMembers } from "./names";
+
+/** The trial is read when nothing has been typed for so many milliseconds. */
+const TYPING_MS = 200;
+const MOST_LISTED = 5;
+
+const EFFECTS = {
+  vital: "An incident is critical at the latest once a tenth of its requests have been harmed for a minute.",
+  optional: "An incident that harms only optional endpoints is at most a warning.",
+};
+
+export interface MarkProps {
+  store: Store;
+  level: MarkLevel;
+  /** The group of the service, if that is known. */
+  group?: string | undefined;
+  /** The first fills the form in, and the others are suggested. */
+  routes?: readonly string[];
+  /** The backend whose part the responses have lacked. */
+  backend?: string | undefined;
+  /** The key under which the store keeps how the save goes. */
+  progress: string;
+  onClose: () => void;
+}
+
+const checkRoute = (text: string) =>
+  /^(\w+ +)?\//.test(text) ? undefined : "Enter a route such as POST /orders, or a prefix such as /offers/*.";
+
+export function MarkForm({ store, level, group, routes = [], backend = "", progress, onClose }: MarkProps) {
+  const services = useMembers(store).filter((m) => m.renamed_to === undefined);
+  const isChosen = useChosenGroups(store);
+  const [opened] = useState(() => {
+    const chosen = services.filter((m) => isChosen([m.group]));
+    const likeliest = chosen.find((m) => m.environment?.startsWith("prod")) ?? chosen[0];
+    return { values: { level, of: groupValue(group ?? likeliest?.group), route: routes[0] ?? "", backend } };
+  });
+  const form = useForm(store, "mark", opened);
+  const { value: draft, field } = form;
+  const setting = {
+    group: draft.of,
+    level: draft.level,
+    route: draft.route.trim(),
+    backend: draft.level === "optional" ? draft.backend.trim() : "",
+  };
+  const [conflicts, setConflicts] = useState(0);
+  const got = useTrial(checkRoute(setting.route) ? undefined : withParams("/v1/marks/trial", setting), conflicts);
+  const trial = got instanceof Error ? undefined : got;
+  // The trial has the version, because each route has its own.
+  const save = (action: Action) => form.run({ ...action, version: versionOf(trial?.mark) });
+  return (
+    <Dialog
+      form={{ ...form, save }}
+      title="Mark an endpoint"
+      submit={{ label: `Save as ${draft.level}`, testid: "confirm", isDisabled: !trial }}
+      action={{ ...setMark(setting), key: progress, lookup: isStored(setting, trial) }}
+      after={(d) => d.conflict !== undefined && setConflicts(conflicts + 1)}
+      onClose={onClose}
+    >
+      <Radios of={field("level")} label="It is" options={{ vital: "vital", optional: "optional" }} />
+      <p>{EFFECTS[draft.level]}</p>
+      <Select
+        of={field("of")}
+        label="Service"
+        options={Object.fromEntries(services.map((m) => [groupValue(m.group), m.display_name]))}
+      />
+      <Input
+        of={field("route")}
+        label="Endpoint, or a prefix such as /offers/*"
+        example="POST /orders"
+        suggestions={routes}
+        check={checkRoute}
+      />
+      {draft.level === "optional" && (
+        <Input of={field("backend")} label="Only responses that lack the part of this backend" ifEmpty="all harm" />
+      )}
+      <div class="effect silence-preview" role="status" data-testid="mark-trial">
+        {got instanceof Error ? <p class="note">{got.message}</p> : trial && <Trial trial={trial} />}
+      </div>
+    </Dialog>
+  );
+}
+
+function isStored({ group = "", level }: MarkSetting, trial: MarkTrial | undefined) {
+  const path: Path<MarkList> = withParams("/v1/marks", { group });
+  return lookup(path, (list) =>
+    list.items?.find((m) => m.level === level && m.route === trial?.mark.route && m.backend === trial.mark.backend),
+  );
+}
+
+/** Returns the answer for a path, and never that for an earlier one. It reads again when round changes. */
+function useTrial(path: string | undefined, round: number): MarkTrial | Error | undefined {
+  const [got, setGot] = useState<{ path: string; answer: MarkTrial | Error }>();
+  useEffect(() => {
+    if (!path) return undefined;
+    const changed = new AbortController();
+    const take = (answer: MarkTrial | Error): void => {
+      if (!changed.signal.aborted) setGot({ path, answer });
+    };
+    const read = (): void => void send<MarkTrial>({ method: "GET", path }, changed.signal).then(take, take);
+    const timer = setTimeout(read, TYPING_MS);
+    return () => {
+      clearTimeout(timer);
+      changed.abort();
+    };
+  }, [path, round]);
+  return got?.path === path ? got?.answer : undefined;
+}
+
+function Trial({ trial: { mark, replaces, summary, incidents } }: { trial: MarkTrial }) {
+  const now = Date.now();
+  return (
+    <>
+      {mark.warnings?.map((text) => (
+        <p key={text} class="note">
+          {text}
+        </p>
+      ))}
+      <p>
+        {replaces && `It is marked ${replaces} at present. `}
+        {mark.endpoint_count > 1 && `It fits ${plural(mark.endpoint_count, "endpoint")}. `}
+        {summary}
+      </p>
+      <ul>
+        {incidents?.slice(0, MOST_LISTED).map((i) => (
+          <li key={i.id}>
+            {when(parseTime(i.since) ?? 0, now)}: {i.title} ({i.severity} to {i.becomes})
+          </li>
+        ))}
+      </ul>
+    </>
+  );
+}
