@@ -2178,6 +2178,30 @@ export interface ManagerHistory {
 /** ManagerRole is a manager's role in its group. */
 export type ManagerRole = "leader" | "follower" | "copy";
 
+/** Mark says that some endpoints of a service are vital or optional. */
+export interface Mark {
+  group: string;
+  /** `service` is what people call the group, such as "shop (staging)". */
+  service: string;
+  route: string;
+  backend?: string;
+  level: MarkLevel;
+  /** `from_flag` says that it is a setting of the manager, which the API cannot change. */
+  from_flag?: boolean;
+  /** `by` and `at` say who has saved it, and when. */
+  by?: string;
+  /** `by` and `at` say who has saved it, and when. */
+  at?: string;
+  /** `endpoints` lists up to 20 of the `endpoint_count` known endpoints that it fits. */
+  endpoints?: string[];
+  /** `endpoints` lists up to 20 of the `endpoint_count` known endpoints that it fits. */
+  endpoint_count: number;
+  /** `warnings` are sentences that say why it has no effect. */
+  warnings?: string[];
+  /** `version` is missing for a mark that is not stored. Send it as If-Match. */
+  version?: string;
+}
+
 /** MarkEffect says that a mark has set the severity of an incident or an episode. */
 export interface MarkEffect {
   level: MarkLevel;
@@ -2191,6 +2215,57 @@ export interface MarkEffect {
 
 /** MarkLevel says how much an endpoint matters. */
 export type MarkLevel = "vital" | "optional";
+
+/** A list of Mark objects. */
+export interface MarkList {
+  items: Mark[];
+  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
+  notices?: QueryNotice[];
+}
+
+/** MarkSetting is a mark that is to be saved. */
+export interface MarkSetting {
+  service?: string;
+  /** `environment` is a hyphen for gateways that report none. */
+  environment?: string;
+  /** `group` is a hyphen for the group whose name is empty. */
+  group?: string;
+  /** `route` is such as "POST /orders". Without a method it stands for all. "/offers/*" stands for /offers and all below it. */
+  route: string;
+  /** `backend` confines an optional mark to the responses that only lack the part of this backend. It is a name or a host. */
+  backend?: string;
+  level: MarkLevel;
+}
+
+/** MarkTrial says what a mark would have changed in the last 30 days. */
+export interface MarkTrial {
+  /** `mark` is what saving would store. Its version is that of the mark which it would replace. */
+  mark: Mark;
+  /** `replaces` is the level of that mark. */
+  replaces?: MarkLevel;
+  /** `summary` is a sentence with the following counts. */
+  summary: string;
+  /** `total` counts the incidents of the service's traffic, and `changed` those that would have had another severity. */
+  total: number;
+  /** `total` counts the incidents of the service's traffic, and `changed` those that would have had another severity. */
+  changed: number;
+  /** `unknown` counts those whose records do not list all their endpoints, and which it may have changed too. */
+  unknown?: number;
+  /** `incidents` lists up to 20 of the changed ones, the latest first. */
+  incidents: MarkedIncident[] | null;
+}
+
+/** MarkedIncident is an incident whose severity a mark would have changed. */
+export interface MarkedIncident {
+  id: string;
+  title: string;
+  since: string;
+  until?: string;
+  /** `severity` is the one with the present marks, and `becomes` the one with the new mark. */
+  severity: Severity;
+  /** `severity` is the one with the present marks, and `becomes` the one with the new mark. */
+  becomes: Severity;
+}
 
 /** Matcher compares a label of an alert, or the service, environment, endpoint, kind, backend, node, group or incident_id of what it is about. */
 export interface Matcher {

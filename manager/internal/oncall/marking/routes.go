@@ -45,23 +45,23 @@ func (a API) Feature() feature.Feature {
 	}
 	return feature.Feature{Name: "marks", Run: run, Attention: a.attention, Routes: []feature.Route{{
 		Pattern: "GET /v1/marks", Role: access.Viewer,
-		ID: "listMarks", Tag: "alerts", Summary: "List the marks of vital and optional endpoints", Command: "marks",
+		ID: "listMarks", Tag: "events", Summary: "List the marks of vital and optional endpoints", Command: "marks",
 		Params:  feature.Selecting(),
 		Handler: feature.List(a.list),
 	}, {
 		Pattern: "GET /v1/marks/trial", Role: access.Viewer,
-		ID: "tryMark", Tag: "alerts", Summary: "Try a mark on the incidents of the last 30 days", Command: "marks vital POST /orders --dry-run",
+		ID: "tryMark", Tag: "events", Summary: "Try a mark on the incidents of the last 30 days", Command: "marks vital POST /orders --dry-run",
 		Details: "It refuses what PUT /v1/marks would refuse, and saves nothing.",
 		Params:  append([]spec.Param{spec.Query("level", spec.Text, "vital or optional. It is required.")}, targetParams...),
 		Handler: feature.OK(a.try), Errors: []int{409},
 	}, {
 		Pattern: "PUT /v1/marks", Role: access.Operator, Scope: feature.AnyGroup, Versioned: true, Urgent: true,
-		ID: "setMark", Tag: "alerts", Summary: "Mark an endpoint as vital or optional", Command: "marks vital POST /orders",
+		ID: "setMark", Tag: "events", Summary: "Mark an endpoint as vital or optional", Command: "marks vital POST /orders",
 		Details: "The caller must operate the mark's group. A mark that the manager has from --mark gets 409.",
 		Handler: feature.OKWith(a.set), Errors: []int{409},
 	}, {
 		Pattern: "DELETE /v1/marks", Role: access.Operator, Scope: feature.AnyGroup, Versioned: true, Urgent: true,
-		ID: "deleteMark", Tag: "alerts", Summary: "Remove a mark", Command: "marks remove POST /orders",
+		ID: "deleteMark", Tag: "events", Summary: "Remove a mark", Command: "marks remove POST /orders",
 		Params:  targetParams,
 		Handler: feature.Done(a.remove), Errors: []int{404, 409},
 	}}}
