@@ -127,7 +127,8 @@ func (r *Reviewer) Review(a api.Alert, isOpen bool) (api.Incident, bool) {
 }
 
 // Lasting returns some alerts that fire, without those whose failures have ended, and as severe as the marks allow.
-func (r *Reviewer) Lasting(alerts []api.Alert) (lasting []api.Alert) {
+func (r *Reviewer) Lasting(alerts []api.Alert) []api.Alert {
+	lasting := make([]api.Alert, 0, len(alerts))
 	hasMarks := len(alerts) > 0 && !r.o.Marks().IsEmpty()
 	r.mu.Lock()
 	defer r.mu.Unlock()
