@@ -21,7 +21,7 @@ func (p Pair) IsReplaced() bool { return p.Was.Identity != p.Is.Identity }
 func Pairs(old, now *effective.File) (pairs []Pair) {
 	kept := byName(now)
 	existed := byName(old)
-	added := slices.DeleteFunc(slices.Clone(now.Endpoints), func(e *effective.Endpoint) bool { return existed[e.Identity] != nil })
+	router := newRouteTree(now.Endpoints)
 	namesakes := map[string][]*effective.Endpoint{}
 	for _, e := range now.Endpoints {
 		namesakes[e.Name] = append(namesakes[e.Name], e)
@@ -36,8 +36,9 @@ func Pairs(old, now *effective.File) (pairs []Pair) {
 			is = kept[was.Identity]
 		}
 		// An endpoint that existed before has another purpose, even if its path matches.
-		if is == nil && len(added) > 0 {
-			if successor := receiver(was, now.Endpoints); slices.Contains(added, successor) {
+		if is == nil {
+			successor := router.receiver(strings.Split(was.Identity, "/"))
+			if successor != nil && existed[successor.Identity] == nil {
 				is = successor
 			}
 		}
@@ -58,34 +59,6 @@ func byName(f *effective.File) map[string]*effective.Endpoint {
 		all[e.Name] = e
 	}
 	return all
-}
-
-// receiver returns the endpoint to which the router gives all requests of a removed one, or nil.
-func receiver(was *effective.Endpoint, all []*effective.Endpoint) (best *effective.Endpoint) {
-	const parameter = "{}"
-	segments := func(e *effective.Endpoint) []string { return strings.Split(e.Identity, "/") }
-	covers := func(wide, narrow string) bool {
-		return wide == narrow || (wide == parameter && narrow != "" && narrow != "*")
-	}
-	// The router prefers a literal to a parameter, from left to right.
-	literalFirst := func(a, b string) int {
-		switch {
-		case a == b:
-			return 0
-		case b == parameter:
-			return -1
-		}
-		return 1
-	}
-	wanted := segments(was)
-	var own []string // It is reused, because a wide file has a million pairs of endpoints.
-	for _, e := range all {
-		own = slices.AppendSeq(own[:0], strings.SplitSeq(e.Identity, "/"))
-		if slices.EqualFunc(own, wanted, covers) && (best == nil || slices.CompareFunc(own, segments(best), literalFirst) < 0) {
-			best = e
-		}
-	}
-	return best
 }
 
 // A callPair is a backend that an endpoint has in both files.
