@@ -22,7 +22,7 @@ const (
 // needs neither an end nor a reason. The caller of ctx decides which names are known.
 func (s *Store) Preview(ctx context.Context, matchers []api.Matcher, repeat *api.SilenceRepeat) (api.SilencePreview, error) {
 	one := silence{Silence: api.Silence{Matchers: s.confined(slices.Clone(matchers)), Repeat: repeat}, KnowsNames: true}
-	if err := one.compile(); err != nil {
+	if err := one.compileNew(); err != nil {
 		return api.SilencePreview{}, httpkit.Fail(http.StatusBadRequest, "%v", err)
 	}
 	return s.preview(ctx, &one)

@@ -234,7 +234,7 @@ func newSilence(r api.SilenceRequest, now time.Time) (s silence, err error) {
 	case s.Reason == "" || len(s.Reason) > maxText:
 		return s, fmt.Errorf("reason: want a text of 1 to %d bytes", maxText)
 	}
-	if err := s.compile(); err != nil {
+	if err := s.compileNew(); err != nil {
 		return s, err
 	}
 	if _, isLeft := s.window(now); !isLeft {

@@ -1,0 +1,31 @@
+package silences
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
+)
+
+func TestOnlyNewPatternsAreBounded(t *testing.T) {
+	for pattern, fits := range map[string]bool{
+		`gw-[0-9a-f]{8}-\d{1,3}`:                           true,
+		strings.Repeat("(a|b*)", 160):                      true,
+		"(?:ab){1000}":                                     true,
+		"(?:abc){1000}":                                    false,
+		"(?:(?:abc){30}){30}":                              false,
+		"(?:" + strings.Repeat("[a-z]b", 150) + "){1000,}": false,
+	} {
+		matchers := []api.Matcher{{Name: "service", Value: "shop"}, {Name: "node", Op: "!~", Value: pattern}}
+		_, err := newSilence(api.SilenceRequest{Matchers: matchers, Duration: "1h", Reason: "work"}, time.Now())
+		if (err == nil) != fits || err != nil && !strings.Contains(err.Error(), "matcher 2: the pattern has more than 2000 parts") {
+			t.Errorf("%.40s: got %v; want it to fit: %t", pattern, err, fits)
+		}
+	}
+	var stored silence
+	if err := json.Unmarshal([]byte(`{"matchers": [{"name": "node", "op": "=~", "value": "(?:abc){1000}"}]}`), &stored); err != nil {
+		t.Errorf("a stored silence: got %v; want it to open", err)
+	}
+}
