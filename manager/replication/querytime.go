@@ -11,6 +11,8 @@ import (
 
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/binnacle-project/binnacle/internal/telemetry/querylimit"
 )
 
 const (
@@ -48,7 +50,7 @@ func timeOfPromQL(call string, form url.Values, now time.Time) (from, to time.Ti
 	default:
 		return time.Time{}, time.Time{}
 	}
-	expr, err := parser.NewParser(parser.Options{}).ParseExpr(form.Get("query"))
+	expr, err := querylimit.NewParser().ParseExpr(form.Get("query"))
 	if err != nil {
 		return time.Time{}, time.Time{}
 	}

@@ -95,6 +95,8 @@ func New(o Options) (*Evaluator, error) {
 	if err != nil {
 		return nil, err
 	}
+	o.Log = o.Log.With("component", "alerts")
+	file.replaceRefused(o.Interval, o.Log)
 	own, err := newOwnMetrics(file, o)
 	if err != nil {
 		return nil, err
@@ -106,7 +108,6 @@ func New(o Options) (*Evaluator, error) {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	o.Log = o.Log.With("component", "alerts")
 	file.warnOfSeverities(o.Log)
 	if file.skipped != nil {
 		o.Log.Error("some documents of the rule file are not evaluated; correct them", "file", file.name, "err", file.skipped)

@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/binnacle-project/binnacle/internal/alerting"
+	"github.com/binnacle-project/binnacle/internal/telemetry/querylimit"
 )
 
 // ownMetrics keeps the manager's own metrics in memory: only the series that rules
@@ -48,10 +49,11 @@ func newOwnMetrics(f *ruleFile, o Options) (*ownMetrics, error) {
 		// Each evaluation follows a scrape. With a lookback of one interval a series
 		// ends as soon as a scrape lacks it, and needs no stale marker.
 		interval := cmp.Or(time.Duration(g.Interval), o.Interval)
-		m.query = rules.EngineQueryFunc(promql.NewEngine(promql.EngineOpts{
-			Parser: f.parser, LookbackDelta: interval, MaxSamples: 1_000_000, Timeout: time.Minute,
+		engine := promql.NewEngine(promql.EngineOpts{
+			Parser: querylimit.NewParser(), LookbackDelta: interval, MaxSamples: 1_000_000, Timeout: time.Minute,
 			NoStepSubqueryIntervalFn: func(int64) int64 { return interval.Milliseconds() },
-		}), m)
+		})
+		m.query = rules.EngineQueryFunc(querylimit.Engine{Next: engine, DefaultStep: interval}, m)
 		at := time.UnixMilli(0)
 		if g.QueryOffset != nil {
 			at = at.Add(-time.Duration(*g.QueryOffset))

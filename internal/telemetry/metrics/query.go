@@ -10,6 +10,8 @@ import (
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/storage"
+
+	"github.com/binnacle-project/binnacle/internal/telemetry/querylimit"
 )
 
 // lookback is how long the last sample of a series counts as its value now.
@@ -24,17 +26,15 @@ func keptResults(o Options) int {
 
 func newEngine(o Options, p parser.Parser, reg prometheus.Registerer, log *slog.Logger) *promql.Engine {
 	return promql.NewEngine(promql.EngineOpts{
-		Logger:               log.With("part", "promql"),
-		Reg:                  reg,
-		Parser:               p,
-		MaxSamples:           o.Query.MaxSamples,
-		Timeout:              o.Query.Timeout,
-		LookbackDelta:        lookback,
-		EnableAtModifier:     true,
-		EnableNegativeOffset: true,
-		// A subquery without a step takes the nodes' usual export interval
-		// times six: fine enough for minutes, cheap enough for days.
-		NoStepSubqueryIntervalFn: func(int64) int64 { return time.Minute.Milliseconds() },
+		Logger:                   log.With("part", "promql"),
+		Reg:                      reg,
+		Parser:                   p,
+		MaxSamples:               o.Query.MaxSamples,
+		Timeout:                  o.Query.Timeout,
+		LookbackDelta:            lookback,
+		EnableAtModifier:         true,
+		EnableNegativeOffset:     true,
+		NoStepSubqueryIntervalFn: func(int64) int64 { return querylimit.DefaultStep.Milliseconds() },
 	})
 }
 

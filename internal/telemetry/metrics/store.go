@@ -40,6 +40,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/telemetry/internal/traffic/rowstore"
 	"github.com/binnacle-project/binnacle/internal/telemetry/internal/traffic/views"
 	"github.com/binnacle-project/binnacle/internal/telemetry/metrics/histsum"
+	"github.com/binnacle-project/binnacle/internal/telemetry/querylimit"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 )
 
@@ -100,7 +101,7 @@ func Open(o Options) (*Store, error) {
 	s := &Store{
 		opts:     o,
 		log:      o.Log.With("component", "metrics"),
-		parser:   parser.NewParser(parser.Options{}),
+		parser:   querylimit.NewParser(),
 		started:  time.Now(),
 		repairer: newRepairer(),
 	}
@@ -138,7 +139,7 @@ func Open(o Options) (*Store, error) {
 		return nil, errors.Join(err, s.db.Close(), s.lock.Close())
 	}
 	s.engine = newEngine(o, s.parser, s.reg, s.log)
-	s.ranges = histsum.New(s.engine, s.parser, o.Query.Timeout, o.Query.MaxSamples, keptResults(o))
+	s.ranges = histsum.New(querylimit.Engine{Next: s.engine, DefaultStep: querylimit.DefaultStep}, s.parser, o.Query.Timeout, o.Query.MaxSamples, keptResults(o))
 	s.frontend = repairingEngine{s.ranges, s}
 	s.self.registerGauges(s)
 	return s, nil

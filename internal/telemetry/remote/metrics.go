@@ -14,6 +14,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
+	"github.com/binnacle-project/binnacle/internal/telemetry/querylimit"
 	"github.com/binnacle-project/binnacle/internal/telemetry/remote/dialect"
 )
 
@@ -50,7 +51,7 @@ func NewMetrics(o MetricsOptions) *Metrics {
 	o.URL = strings.TrimSuffix(strings.TrimSuffix(o.URL, "/"), "/api/v1")
 	c := newClient(o.Endpoint, "metrics")
 	return &Metrics{
-		o: o, client: c, local: o.Store.Local(), parser: parser.NewParser(parser.Options{}),
+		o: o, client: c, local: o.Store.Local(), parser: querylimit.NewParser(),
 		covered: openCoverage(o.File, o.Window > 0, o.Store.Oldest(), c.Log),
 		dialect: dialect.Dialect{
 			Classic: o.Victoria, Bounds: metrics.ClassicBounds,

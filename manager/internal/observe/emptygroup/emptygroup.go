@@ -13,6 +13,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/telemetry/querylimit"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 )
 
@@ -60,7 +61,7 @@ func (a API) troubles([]api.Node) (lines []api.Trouble) {
 
 // InQuery reports whether a query selects the empty group. An invalid query does not.
 func InQuery(query string) bool {
-	expr, err := parser.NewParser(parser.Options{}).ParseExpr(query)
+	expr, err := querylimit.NewParser().ParseExpr(query)
 	return err == nil && inExpr(expr)
 }
 

@@ -1,0 +1,156 @@
+// Package querylimit refuses a PromQL query that is too large, before it is evaluated.
+//
+// Prometheus's engine bounds the samples of a query and its time. But it allocates memory for each step of a
+// subquery before it has read a sample, and its parser needs time that grows with the square of the nesting.
+package querylimit
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/promql/parser"
+	"github.com/prometheus/prometheus/storage"
+
+	"github.com/binnacle-project/binnacle/internal/report/words"
+)
+
+// DefaultStep is that of a subquery without a step. It is six times the usual export interval of nodes:
+// fine enough for minutes, and cheap enough for days.
+const DefaultStep = time.Minute
+
+// Limits bound the size of a query.
+type Limits struct {
+	// Steps bounds the sum of its own steps and those of all its subqueries. Each takes 16 bytes.
+	Steps int
+	// Nesting bounds the depth of its parentheses. Operators bounds their number, because a chain of them nests too.
+	Nesting, Operators int
+}
+
+// Max has the limits of all queries.
+var Max = Limits{Steps: 1_000_000, Nesting: 100, Operators: 500}
+
+// Check returns an error if a query is invalid, or exceeds l at one moment. defaultStep is as DefaultStep.
+func (l Limits) Check(text string, defaultStep time.Duration) error {
+	expr, err := limitedParser{parser.NewParser(parser.Options{}), l}.ParseExpr(text)
+	if err != nil {
+		return err
+	}
+	var at time.Time
+	if expr, err = promql.PreprocessExpr(expr, at, at, 0); err != nil {
+		return err
+	}
+	return l.checkSteps(&parser.EvalStmt{Expr: expr}, defaultStep)
+}
+
+// NewParser returns a parser that refuses a query beyond the nesting or the operators of Max.
+func NewParser() parser.Parser { return limitedParser{parser.NewParser(parser.Options{}), Max} }
+
+type limitedParser struct {
+	parser.Parser
+	limits Limits
+}
+
+func (p limitedParser) ParseExpr(text string) (parser.Expr, error) {
+	if err := p.limits.checkText(text); err != nil {
+		return nil, err
+	}
+	return p.Parser.ParseExpr(text)
+}
+
+// checkText reads a query as far as it is well formed. The parser reads no further.
+func (l Limits) checkText(text string) error {
+	var depth, operators int
+	var item parser.Item
+	inMatchers := false
+	for lexer := parser.Lex(text); item.Typ != parser.EOF && item.Typ != parser.ERROR; {
+		lexer.NextItem(&item)
+		switch {
+		case item.Typ == parser.LEFT_PAREN:
+			depth++
+		case item.Typ == parser.RIGHT_PAREN:
+			depth--
+		case item.Typ == parser.LEFT_BRACE, item.Typ == parser.RIGHT_BRACE:
+			inMatchers = item.Typ == parser.LEFT_BRACE
+		case item.Typ.IsOperator() && !inMatchers, item.Typ == parser.COLON: // A colon makes a subquery.
+			operators++
+		}
+		if depth > l.Nesting {
+			return fmt.Errorf("the query nests parentheses more than %d deep: simplify it", l.Nesting)
+		}
+		if operators > l.Operators {
+			return fmt.Errorf("the query has more than %d operators: divide it, or select its series with one pattern", l.Operators)
+		}
+	}
+	return nil
+}
+
+// checkSteps counts the steps of a statement whose durations are resolved.
+func (l Limits) checkSteps(s *parser.EvalStmt, defaultStep time.Duration) error {
+	// Lengths are in seconds, so that no sum overflows.
+	length := s.End.Sub(s.Start).Seconds()
+	steps := 1.0
+	if s.Interval > 0 {
+		steps += length / s.Interval.Seconds()
+	}
+	var finest *parser.SubqueryExpr
+	var most float64
+	parser.Inspect(s.Expr, func(n parser.Node, above []parser.Node) error {
+		sub, ok := n.(*parser.SubqueryExpr)
+		if !ok {
+			return nil
+		}
+		// A subquery runs once, over its own range and those of all around it.
+		covered := length + sub.Range.Seconds()
+		for _, outer := range above {
+			if outer, ok := outer.(*parser.SubqueryExpr); ok {
+				covered += outer.Range.Seconds()
+			}
+		}
+		own := covered / max(cmp.Or(sub.Step, defaultStep), time.Millisecond).Seconds()
+		steps += own
+		if own > most {
+			finest, most = sub, own
+		}
+		return nil
+	})
+	if steps <= float64(l.Steps) {
+		return nil
+	}
+	which := "the query"
+	if finest != nil {
+		which = fmt.Sprintf("the query with the subquery [%s:%s]", model.Duration(finest.Range), model.Duration(cmp.Or(finest.Step, defaultStep)))
+	}
+	return fmt.Errorf("%s has more than %s steps: choose a longer step or a shorter range", which, words.Exact(l.Steps))
+}
+
+// An Engine refuses a query beyond the steps of Max, and leaves the others to an engine that has a parser of NewParser.
+type Engine struct {
+	Next promql.QueryEngine
+	// DefaultStep is what Next takes for a subquery without a step.
+	DefaultStep time.Duration
+}
+
+// NewInstantQuery implements promql.QueryEngine.
+func (e Engine) NewInstantQuery(ctx context.Context, from storage.Queryable, opts promql.QueryOpts, text string, at time.Time) (promql.Query, error) {
+	return e.admit(e.Next.NewInstantQuery(ctx, from, opts, text, at))
+}
+
+// NewRangeQuery implements promql.QueryEngine.
+func (e Engine) NewRangeQuery(ctx context.Context, from storage.Queryable, opts promql.QueryOpts, text string, start, end time.Time, step time.Duration) (promql.Query, error) {
+	return e.admit(e.Next.NewRangeQuery(ctx, from, opts, text, start, end, step))
+}
+
+func (e Engine) admit(q promql.Query, err error) (promql.Query, error) {
+	if err != nil {
+		return nil, err
+	}
+	if err := Max.checkSteps(q.Statement().(*parser.EvalStmt), e.DefaultStep); err != nil {
+		q.Close()
+		return nil, err
+	}
+	return q, nil
+}
