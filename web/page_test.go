@@ -70,7 +70,7 @@ func startAPI(t *testing.T, overview func() api.Overview) *fakeAPI {
 			"exemplars":    []any{map[string]any{"labels": map[string]string{"trace_id": "abcd"}, "value": "0.5", "timestamp": at}},
 		}}})
 	})
-	for _, path := range []string{"/v1/senders", "/v1/services", "/v1/traffic/differences", "/v1/alerts", "/v1/setup", "/v1/headline", "/v1/consumers", "/v1/reasons", "/v1/groups", "/v1/incidents", "/v1/nodes/{id}/logs"} {
+	for _, path := range []string{"/v1/senders", "/v1/services", "/v1/traffic/differences", "/v1/alerts", "/v1/setup", "/v1/backend-names", "/v1/headline", "/v1/consumers", "/v1/reasons", "/v1/groups", "/v1/incidents", "/v1/nodes/{id}/logs"} {
 		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, _ *http.Request) { writeTestJSON(w, struct{}{}) })
 	}
 	f.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -21,7 +21,7 @@ export function concerns(i: Incident, f: Search): boolean {
   const isExcluded = (f.not_route || f.not_route_prefix) && i.endpoints && i.endpoints.length === i.endpoint_count && !namesEndpoint();
   if (isElsewhere || isExcluded) return false;
   if (f.route || f.route_prefix) return namesEndpoint();
-  if (f.backend) return names("backend", i.backends);
+  if (f.backend) return names("backend", [...(i.backend_address ? [i.backend_address] : []), ...(i.backends ?? []), ...(i.backend_names ?? [])]);
   if (f.consumer) return names("consumer", i.consumers?.map((c) => c.name));
   if (f.reason) return admits(f, "reason", i.reason ?? "");
   return f.node ? Boolean(i.nodes?.length) : admits(f, "revision", String(i.revision));

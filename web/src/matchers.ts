@@ -112,8 +112,13 @@ export function presetsOfIncident(members: readonly ServiceMember[], i: Incident
     presets.push({ label, lines: [...service, anyOf("endpoint", endpoints)] });
   }
   if (i.backends?.length) {
-    const label = i.backends.length > 1 ? "its backends" : "its backend";
-    presets.push({ label, lines: [...service, anyOf("backend", i.backends)] });
+    const hosts = i.backend_address ? [i.backend_address] : i.backends;
+    const name = i.backend_names?.length === 1 && i.backend_names[0];
+    const noun = name ? "its host" : "its backend";
+    if (name) presets.push({ label: "its backend", lines: [...service, lineOf("backend", "=", name)] });
+    if (hosts.join() !== name) {
+      presets.push({ label: hosts.length > 1 ? `${noun}s` : noun, lines: [...service, anyOf("backend", hosts)] });
+    }
   }
   return [...presets, { label: "its whole service", lines: service }];
 }

@@ -112,6 +112,9 @@ export function questionAbout(i: IncidentDetail): Question {
   return { filters: { ...ALL_SERVICES, ...filters }, tables: [], window: around(Date.parse(i.since) / 1000, i.until ? Date.parse(i.until) / 1000 : undefined, now) };
 }
 
+/** The hosts of a service have one row, until a filter has chosen backends. */
+export const byOf = (filters: Search, by: readonly Dimension[] = []): string => (by.join() === "backend" && !filters.backend ? "backend_name" : by.join());
+
 export const trafficPath = (w: Window, params: Params): Path<TrafficList> => during("/v1/traffic", w, { ...params, brief: flag(params.by !== "reason") });
 const flag = (set: boolean | undefined): string => (set ? "true" : "");
 const paramsOf = (q: Question): Params => ({ ...q.filters, calls: flag(countsCalls(q)), blame: flag(blames(q)) });
@@ -145,8 +148,8 @@ async function readParts(get: Get, question: Question, w: Window, preview?: (par
   };
   const [answer, ranked, ...tables] = await Promise.all([
     readCourse(),
-    rank && read({ by: String(question.tables[0]), step, rank, top: String(MOST_LINES) }),
-    ...question.tables.map((by) => read({ by: by.join(), idle: flag(question.idle) })),
+    rank && read({ by: byOf(question.filters, question.tables[0]), step, rank, top: String(MOST_LINES) }),
+    ...question.tables.map((by) => read({ by: byOf(question.filters, by), idle: flag(question.idle) })),
   ]);
   return { ...answer, ranked, tables };
 }

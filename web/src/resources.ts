@@ -4,7 +4,7 @@
 
 import { lacks, may, mayReadConsumers, mayReadRequests } from "./access";
 import type {
-  Alerts, AlertSettings, ReceiverList, APIKeys, AuditList, AuditVerdict, BudgetReport, Clients, ConsumerList, Diff, EndpointChanges, EndpointList, EventList, Group, GroupList, GroupShares, Headline, Incident, IncidentDetail, IncidentList,
+  Alerts, AlertSettings, ReceiverList, APIKeys, AuditList, AuditVerdict, BackendNameList, BudgetReport, Clients, ConsumerList, Diff, EndpointChanges, EndpointList, EventList, Group, GroupList, GroupShares, Headline, Incident, IncidentDetail, IncidentList,
   LastMinute, License, ManagerGroup, Me, Node, NodeLogs, ObjectiveList, Quotas, ReasonList, RequestList, RequestSummary, RevisionList, Revocations, Rollout, RolloutList, SenderList, SessionList, SetupStepList, SilenceList, TokenList, TrafficList, Trouble, Verdict,
 } from "./api";
 import { availabilityPath, peaksPath, periodPath, trialPath } from "./availability";
@@ -56,6 +56,7 @@ export const sendersPath: Path<SenderList> = "/v1/senders";
 export const alertsPath: Path<Alerts> = "/v1/alerts";
 export const receiversPath: Path<ReceiverList> = "/v1/receivers";
 export const alertSettingsPath: Path<AlertSettings> = "/v1/alert-settings";
+export const backendNamesPath: Path<BackendNameList> = "/v1/backend-names";
 export const setupPath: Path<SetupStepList> = "/v1/setup";
 export const auditPath = (filter: string): Path<AuditList> => withParams("/v1/audit", { filter, limit: "1000" });
 export const auditVerdictPath: Path<AuditVerdict> = "/v1/audit/verify";
@@ -337,7 +338,7 @@ export function needs(s: NeedsOf): Need[] {
       const revisions = groupsOfEndpoint(meant, me, data).flatMap((g) => [each(changesPath(g.name, f), 60_000), each(revisionsPath(g.name), 60_000)]);
       return [
         ...course, ...(names.some((n) => data.has(n.path)) ? names : later(...names)), ...(configured ? [configured] : []),
-        ...(countsCalls(question) ? [costly(ejectedPath(w), SLOW)] : []),
+        ...(countsCalls(question) ? [costly(ejectedPath(w), SLOW), each(backendNamesPath, 60_000)] : []),
         ...(f.backend ? [costly(repeatedPath(w, "failovers")), costly(repeatedPath(w, "retries"))] : []),
         ...(f.route ? [costly(splitPath(meant)), ...(may(me, "operator") ? [once(groupsPath)] : []), ...revisions] : []),
         ...(f.consumer ? [each(everPath(f.consumer), 60_000), ...(quotas ? [each(quotasPath(quotas, f.consumer))] : [])] : []),

@@ -148,6 +148,11 @@ export function linesOf(by: readonly Dimension[], naming: Naming, calls: boolean
   for (const row of rows) Object.assign(lineOf(row), countsOf(row, calls), { row });
   for (const row of before) lineOf(row).before = countsOf(row, calls);
   for (const row of idle) lineOf(row);
+  // A host that is spelled like its service would select all hosts of that.
+  for (const { row, values } of lines.values()) {
+    const host = row.backend === row.service && !row.hosts && values[by.indexOf("backend")];
+    if (host && row.service && rows.some((r) => r.service === row.service && r.backend !== row.backend)) host.filter = { backend: `host:${row.backend}` };
+  }
   return [...lines.values()];
 }
 

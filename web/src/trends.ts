@@ -3,7 +3,7 @@
 
 import type { TrafficList, TrafficRow } from "./api";
 import type { Need } from "./need";
-import { type Question, trafficPath } from "./question";
+import { byOf, type Question, trafficPath } from "./question";
 import { lengthOf } from "./routes";
 import { joinEndpoint } from "./terms";
 import { type Dimension, rowsBy, type Step, stepFor, stepsOf } from "./traffic";
@@ -29,7 +29,7 @@ export function covering(read: readonly string[], drawn: readonly string[]): rea
 export function trendNeed({ window, filters }: Question, by: Dimension, values: readonly string[] = []): Need<TrafficList> | undefined {
   if (values.length === 0) return undefined;
   const step = stepFor(lengthOf(window), TREND_STEPS);
-  const path = trafficPath(window, { ...filters, by, step: `${step}s`, [by === "endpoint" ? "route" : by]: values });
+  const path = trafficPath(window, { ...filters, by: byOf(filters, [by]), step: `${step}s`, [by === "endpoint" ? "route" : by]: values });
   return { path, every: 1000 * Math.min(PAUSE.most, Math.max(PAUSE.least, step)), costly: true, minor: true };
 }
 

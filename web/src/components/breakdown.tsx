@@ -63,6 +63,7 @@ export function useLines(store: Store, answer: Answer | undefined, table: number
 }
 
 const filterOf = (l: Line): Search => Object.assign({}, ...l.values.map((v) => v.filter));
+const hostsOf = ({ row }: Line): Search | undefined => row.hosts && { backend: row.hosts };
 const FIELD_NAMES = ["path", "method", "group", "node", "backend", "status", "reason"];
 
 /** A table beside others. */
@@ -84,13 +85,14 @@ export function Breakdown({ store, answer, table, lines }: { store: Store; answe
   const { trends, onView } = useTrends(store, whole ? undefined : question.tables[table]?.[0]);
   if (!answer.tables[table]) return <p class="waiting">Reading the table…</p>;
   const [by = [], noun] = [question.tables[table], countsCalls(question, table) ? "Calls" : "Requests"];
-  const href = (filter: Search): string => trafficHref({ ...narrowed(question.filters, filter), compare: question.compare ?? "" }, SAME_TIME);
+  const href = (filter: Search, by = ""): string => trafficHref({ ...narrowed(question.filters, filter), by, compare: question.compare ?? "" }, SAME_TIME);
   const one = singles(question.filters);
   const scope = scopeAmong(asUnderstood(question, answer).filters);
   const tone = (filter: Search | undefined) => filter && !filter.status ? toneOf(incidents, (i) => concerns(i, { ...scope, ...filter })) : undefined;
   const isEjected = ({ row }: Line): boolean => {
-    const [nodes, node] = [ejections.get(row.backend ?? one.backend ?? ""), row.node ?? one.node];
-    return Boolean((row.backend || row.node) && nodes && (!node || nodes.has(node)));
+    const node = row.node ?? one.node;
+    const isOut = (host: string): boolean => ejections.has(host) && (!node || ejections.get(host)?.has(node) === true);
+    return Boolean(row.backend || row.node) && (row.hosts ?? [row.backend ?? one.backend ?? ""]).some(isOut);
   };
   const names = by.map((d, i): Column<Line> => ({
     key: d, label: DIMENSIONS[d], sort: (l) => l.values[i]?.name, raw: (l) => l.values[i]?.name,
@@ -98,7 +100,8 @@ export function Breakdown({ store, answer, table, lines }: { store: Store; answe
       const { name, filter } = l.values[i] ?? {};
       const tag = i === by.length - 1 && (l.row.new ? "new" : isEjected(l) && "ejected");
       const service = d === "backend" && l.row.service && !name?.startsWith(l.row.service) && l.row.service;
-      return filter ? <><Mark tone={tone(filter)} /><bdi title={name}>{service ? <>{service} <span class="aside">{name}</span></> : name}</bdi>{tag && <span class="tag">{tag}</span>}</> : <em>{name}</em>;
+      const hosts = l.row.hosts && <> <span class="aside" title={l.row.hosts.join(", ")}>{plural(l.row.hosts.length, "host")}</span></>;
+      return filter ? <><Mark tone={tone(hostsOf(l) ?? filter)} /><bdi title={name}>{service ? <>{service} <span class="aside">{name}</span></> : name}{hosts}</bdi>{tag && <span class="tag">{tag}</span>}</> : <em>{name}</em>;
     },
   }));
   // Beside other tables, the trend takes the room of the minor figures.
@@ -112,14 +115,14 @@ export function Breakdown({ store, answer, table, lines }: { store: Store; answe
   if ((by.join() === "consumer" && !Object.keys(question.filters).some((key) => /status|reason/.test(key))) || (question.idle && lines.some((l) => l.requests === 0))) columns.push(LAST_REQUEST);
   columns.push(...selectionColumns<Line>(answer, table));
   const fields = ({ row, values }: Line) => ({
-    name: values.map((v) => v.name), path: row.route ?? "", method: row.method ?? "", group: row.group ?? "", backend: [row.backend ?? "", row.service ?? ""],
+    name: values.map((v) => v.name), path: row.route ?? "", method: row.method ?? "", group: row.group ?? "", backend: [row.backend ?? "", row.service ?? "", ...(row.hosts ?? [])],
     status: String(row.status ?? ""), node: [row.node ?? "", values[by.indexOf("node")]?.name ?? ""], reason: (row.reasons ?? []).flatMap((r) => [r.reason, r.text]),
   });
-  const tones = new Map(lines.map((l) => [l, tone(l.values[0]?.filter)]));
+  const tones = new Map(lines.map((l) => [l, tone(hostsOf(l) ?? l.values[0]?.filter)]));
   const byFailures = (a: Line, b: Line): number => (whole ? 0 : b.failed - a.failed);
   const order = (a: Line, b: Line): number => Number(a.id === "rest") - Number(b.id === "rest") || byTone(tones.get(a), tones.get(b)) || byFailures(a, b) || b.requests - a.requests;
   const shown = { ...choices, columns, rows: lines, order, ...(whole || lines.length > FEW ? { fields, fieldNames: FIELD_NAMES } : {}) };
-  const link = (l: Line): string => (l.values.some((v) => v.filter) ? href(filterOf(l)) : "");
+  const link = (l: Line): string => (l.values.some((v) => v.filter) ? href(filterOf(l), l.row.hosts && "backend") : "");
   return (
     <>
       {by.length > 1 && <Matrix store={store} lines={arrange(shown).filter((l) => l.id !== "rest")} noun={noun} href={href} tone={tone} isEjected={isEjected} />}
@@ -164,6 +167,7 @@ function Why({ line, href, named, all, traced }: { line: Line; traced: string | 
   const more = others.length > 0 && <span class="aside" title={others.map((r) => r.text).join(", ")}>&nbsp;+{others.length} more</span>;
   // By endpoint or status, a call is known only to have had no response. The total says why.
   const exactly = top.reason === "no_response" && !all?.reasons?.some((r) => r.reason === top.reason) && all?.reasons?.filter((r) => r.reason.startsWith("connection_")).map((r) => r.text).join(" or ");
+  const where = line.row.hosts && top.backends?.length === 1 && <span class="aside"> at <bdi>{top.backends[0]}</bdi></span>;
   const traces = !exactly && traced && top.derived && top.reason === "no_response" && <span class="aside"> (traces: {traced})</span>;
-  return <>{exactly || line.id === "rest" ? exactly || top.text : <a href={href({ ...filterOf(line), reason: top.reason })}>{top.text}</a>}{traces}{more}</>;
+  return <>{exactly || line.id === "rest" ? exactly || top.text : <a href={href({ ...filterOf(line), reason: top.reason })}>{top.text}</a>}{where}{traces}{more}</>;
 }

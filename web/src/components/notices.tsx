@@ -15,7 +15,7 @@ export function Notices({ store, notices = [] }: { store: Store; notices: readon
         <p key={n.parameter + n.text} class={n.kind === "interpreted" ? "notice aside" : "notice note row"} role="status" data-testid="notice">
           <span>{n.text}</span>
           {n.nearest && <a class="button" href={href(n, n.nearest)} data-testid="correct"><span>Use <bdi>{nodeName(n.nearest)}</bdi></span></a>}
-          {n.kind === "traced_only" && <a class="button" href={carried("/requests", query)} data-testid="traced">List these requests</a>}
+          {["traced_only", "merged_ports"].includes(n.kind) && <a class="button" href={carried("/requests", query)} data-testid="traced">List these requests</a>}
           {n.kind !== "interpreted" && n.value !== "" && <a class="button" href={href(n, "")}>Remove it</a>}
         </p>
       ))}

@@ -22,7 +22,7 @@ export function RequestTable({ store, requests, empty }: { store: Store; request
   const filter = (key: keyof Search, value: string | undefined, name = value) =>
     value ? <a href={withKeys(store.state.route.query, { trace_id: "", request_id: "", [key]: value })} title="Add this filter"><bdi>{name}</bdi></a> : NONE;
   const why = (r: KeptRequest) => (r.reason ? (
-    <>{filter("reason", r.reason, reasonOf(r))}{r.backend_status && ` (status ${r.backend_status})`}{r.backend && <> at {filter("backend", r.backend)}</>}{r.error && <> <code class="errortext">{r.error}</code></>}</>
+    <>{filter("reason", r.reason, reasonOf(r))}{r.backend_status && ` (status ${r.backend_status})`}{r.backend && <> at {filter("backend", r.backend_address ?? r.backend)}</>}{r.error && <> <code class="errortext">{r.error}</code></>}</>
   ) : <span class="aside">{r.slow ? "served, but unusually slow" : "served"}</span>);
   const columns: Column<KeptRequest>[] = [
     { key: "path", label: "Request", sort: (r) => r.path, cell: (r) => <span title={r.path}><span class={`swatch swatch-${r.result}`} title={nameOfResult(r.result ?? "")} />{r.method} {r.path}</span> },

@@ -11,6 +11,7 @@ import { EndpointCard } from "../components/endpoint";
 import { Filters } from "../components/filters";
 import { NodeCard } from "../components/fleet";
 import { Concerns } from "../components/incidents";
+import { Later } from "../components/later";
 import { useMembers } from "../components/names";
 import { NoAccess } from "../components/noaccess";
 import { Notices } from "../components/notices";
@@ -26,6 +27,8 @@ import { type Store, useData, useManaged, useStore } from "../store";
 import { selectsUnknown, singles, understood } from "../terms";
 import { type Dimension, DIMENSIONS, type Line, rangeOf } from "../traffic";
 
+const loadNames = async () => (await import("../components/backendnames")).BackendNames;
+
 export function TrafficPage({ store }: { store: Store }) {
   const question = questionOf(useStore(store, (s) => s.route));
   const me = useStore(store, (s) => s.me);
@@ -34,7 +37,9 @@ export function TrafficPage({ store }: { store: Store }) {
   const meant = asUnderstood(question, got.body);
   const f = singles(meant.filters);
   const course = got.body?.course;
-  const lines = linesOfFilters(useMembers(store), understood(filters, course?.notices));
+  // A silence takes the name of a backend as it is, and then also covers its future hosts.
+  const isOneName = singles(filters).backend;
+  const lines = linesOfFilters(useMembers(store), understood(filters, course?.notices?.filter((n) => n.value !== isOneName)));
   // Zeros would claim that something has had no requests.
   const isUnknown = selectsUnknown(course?.notices) && !course?.total?.requests;
   const isRefused = me && hasConsumers(question) && !mayReadConsumers(me, filters.group);
@@ -65,6 +70,7 @@ export function TrafficPage({ store }: { store: Store }) {
       </section>
       {isRefused ? <NoAccess me={me} to="consumers" /> : !isUnknown && <Course store={store} got={got} />}
       {!isUnknown && <Grouped store={store} question={question} got={got} />}
+      {countsCalls(question) && <Later what="view" load={loadNames} props={{ store, selected: meant.filters.backend }} />}
     </>
   );
 }
