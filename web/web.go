@@ -55,6 +55,7 @@ func Pages() []string {
 		"/{$}",
 		"/incidents",
 		"/incidents/{id}",
+		"/marks",
 		"/receivers",
 		"/deploys",
 		"/deploys/{id}",

@@ -1,7 +1,7 @@
 // What a visitor may set going: calls that change something, and how they go.
 // Components describe an Action and read its Doing from the store.
 
-import type { Deploy, NewAPIKey, NewRevocations, NewRollout, ObjectiveSetting, Rollout, SilenceRequest } from "./api";
+import type { Deploy, Mark, MarkSetting, NewAPIKey, NewRevocations, NewRollout, ObjectiveSetting, Rollout, SilenceRequest } from "./api";
 import { groupValue, UNNAMED_GROUP } from "./members";
 import type { Role } from "./access";
 import { type Call, CallError } from "./client";
@@ -66,6 +66,9 @@ export const endSilence = (id: string): Action => ({ ...post("silence", `/v1/sil
 export const setObjective = (o: ObjectiveSetting): Action => ({ ...change(o.group && o.group !== UNNAMED_GROUP ? o.group : WHOLE_CLUSTER, "objective", "/v1/objectives", o), method: "PUT" });
 export const deleteObjective = ({ group, name }: { group: string; name: string }): Action =>
   ({ ...change(group || WHOLE_CLUSTER, "objective", `/v1/objectives?group=${esc(groupValue(group))}&name=${esc(name)}`), method: "DELETE" });
+export const setMark = (m: MarkSetting): Action => ({ ...change(m.group && m.group !== UNNAMED_GROUP ? m.group : WHOLE_CLUSTER, "mark", "/v1/marks", m), method: "PUT" });
+export const removeMark = ({ group, route, backend = "" }: Mark): Action =>
+  ({ ...change(group || WHOLE_CLUSTER, "mark", `/v1/marks?group=${esc(groupValue(group))}&route=${esc(route)}&backend=${esc(backend)}`), method: "DELETE" });
 export const declareGateway = (service: string, position: string): Action => ({ ...post("declare", `/v1/senders/declarations/${esc(service)}`, { position }), method: "PUT" });
 export const undeclareGateway = (service: string): Action => ({ ...post("declare", `/v1/senders/declarations/${esc(service)}`), method: "DELETE" });
 export const sendTestAlert: Action = { ...post("test-alert", "/v1/alerts/test"), role: "admin" };

@@ -106,6 +106,8 @@ function view(store: Store, route: Route) {
       return <LaterPage store={store} view="ClientsPage" key="clients" />;
     case "objectives":
       return <LaterPage store={store} view="ObjectivesPage" key="objectives" />;
+    case "marks":
+      return <LaterPage store={store} view="MarksPage" key="marks" />;
     case "receivers":
       return <LaterPage store={store} view="ReceiversPage" key="receivers" />;
     case "objective":

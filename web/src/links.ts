@@ -32,6 +32,7 @@ const SELECTING = [
   "traces",
   "clients",
   "incidents",
+  "marks",
   "deploys",
   "objectives",
   "nodes",

@@ -93,6 +93,31 @@ func TestNoProgramIsPagedUntilHarmSpreads(t *testing.T) {
 	})
 }
 
+func TestALoweredIncidentPagesAgainOnceItsMarkIsGone(t *testing.T) {
+	inCompany(t, (*manager).addPagerDuty, func(c *company) {
+		g := c.startGateway(10, "store", "")
+		defer g.stop()
+		offers := api.MarkTarget{Service: "store", Route: "/offers"}
+		pages := func() int {
+			all := (&reading{team: &team{manager: c.manager}}).criticalPages()
+			return len(only(all, func(page line) bool { return page.has("/offers") }))
+		}
+		c.shopFor(8*time.Minute, g)
+		c.shopFor(3*time.Minute, g, "/offers")
+		c.manager.mark(api.MarkOptional, offers)
+		c.shopFor(time.Minute, g, "/offers")
+		c.restart()
+		c.shopFor(3*time.Minute, g, "/offers")
+		in := c.onlyIncidentOf("store")
+		c.want("the lowered incident", []any{in.Severity, in.Card.Worst, pages()}, []any{api.Warning, api.Critical, 1})
+
+		c.manager.mark(api.MarkVital, offers)
+		c.shopFor(time.Minute, g, "/offers")
+		c.want("with another mark", []any{c.onlyIncidentOf("store").Severity, pages()}, []any{api.Critical, 2})
+		c.want("the chat", c.statesAt(chatHost, "store"), []string{"CRITICAL", "CRITICAL"})
+	})
+}
+
 // Failures that have always been there are no incident, so only the fixed rules tell of them.
 func TestSteadyFailuresOfAnOptionalEndpointAreAWarning(t *testing.T) {
 	inCompany(t, func(*manager) {}, func(c *company) {

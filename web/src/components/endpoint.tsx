@@ -12,6 +12,7 @@ import { managerNow, type Store, useData, useStore } from "../store";
 import { singles } from "../terms";
 import { Pending } from "./act";
 import type { Column } from "./column";
+import { MarkButtons } from "./markbuttons";
 import { Time } from "./marks";
 import { Table } from "./table";
 
@@ -27,6 +28,7 @@ export function EndpointCard({ store, question }: { store: Store; question: Ques
       <span class="apart">
         {groups.length > 0 && <button type="button" class="button" aria-expanded={open} onClick={() => setOpen(!open)} data-testid="show-changes">Revisions that changed it</button>}
         {groups.map((g) => <EditLink key={g.name} store={store} group={g} e={e} named={groups.length > 1} />)}
+        <MarkButtons store={store} routes={[`${e.method ?? ""} ${e.route}`.trim()]} />
       </span>
       {open && groups.map((g) => <Changes key={g.name} store={store} group={g.name} e={e} />)}
     </div>

@@ -19,6 +19,7 @@ const ENTRIES: Record<string, readonly [Tab, ...Tab[]]> = {
   Incidents: [
     { href: "/incidents", label: "Incidents and alerts", pages: ["incidents", "incident"] },
     { href: "/objectives", label: "Availability and objectives", pages: ["objectives", "objective"] },
+    { href: "/marks", label: "Vital and optional", pages: ["marks"] },
     { href: "/receivers", label: "Receivers", pages: ["receivers"] },
   ],
   Deploys: [{ href: "/deploys", label: "Deploys", pages: ["deploys", "deploy"] }],

@@ -143,6 +143,11 @@ function Row({ store, service: s, steps, hasStopped, now }: RowProps) {
       <td data-col="state">
         <State service={s} />
         <Watch service={s} scope={scope} now={now} />
+        {s.marks && (
+          <a class="unwatched aside" href={viewHref("marks", scope, SAME_TIME)} data-testid="marks">
+            {plural(s.marks, "mark")}
+          </a>
+        )}
         {s.spent_budgets && (
           <a class="unwatched aside" href={viewHref("objectives", scope, SAME_TIME)} data-testid="spent-budget">
             error budget spent

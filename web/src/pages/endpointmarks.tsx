@@ -44,7 +44,13 @@ export function MarksPage({ store }: { store: Store }) {
     { key: "level", label: "Mark", sort: (m) => m.level, cell: (m) => m.level },
     { key: "backend", label: "Backend", sort: (m) => m.backend ?? "", cell: (m) => m.backend },
     { key: "service", label: "Service", sort: (m) => m.service, cell: (m) => m.service },
-    { key: "fits", label: "Fits", wrap: true, sort: (m) => m.endpoints?.join(", ") ?? "", cell: (m) => <Endpoints mark={m} /> },
+    {
+      key: "fits",
+      label: "Fits",
+      wrap: true,
+      sort: (m) => m.endpoints?.join(", ") ?? "",
+      cell: (m) => <Endpoints mark={m} />,
+    },
     { key: "author", label: "Set by", sort: authorOf, cell: authorOf },
     { key: "act", label: "", title: "Action", sort: () => null, cell: remove },
   ];

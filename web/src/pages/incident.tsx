@@ -15,6 +15,7 @@ import { ENDINGS, lasted, Phrases, sentenceOf, timeOf } from "../components/inci
 import { Shape, Time } from "../components/marks";
 import { Origins } from "../components/origins";
 import { useMembers, useScope } from "../components/names";
+import { MarkButtons } from "../components/markbuttons";
 import { SilenceButton } from "../components/silencebutton";
 import { objectiveHref, SAME_TIME, trafficHref, viewHref, within } from "../links";
 import { presetsOfIncident } from "../matchers";
@@ -169,6 +170,7 @@ function Respond({ store, i, now }: { store: Store; i: Incident; now: number }) 
   const mayOperate = groupsOf(i).every((g) => may(me, "operator", "", g));
   const acts = (!i.until || mayReturn(i, now)) && mayOperate;
   const wasMissing = Boolean(i.counts?.missing) && !i.declared;
+  const lacking = Object.keys(i.counts ?? {}).join() === "incomplete" ? i.backends?.[0] : undefined;
   // What an incident was about can be silenced also when it is over.
   const presets = presetsOfIncident(useMembers(store), i).slice(acts && !i.silenced_by ? 0 : 1);
   return (
@@ -176,6 +178,9 @@ function Respond({ store, i, now }: { store: Store; i: Incident; now: number }) 
       <div class="row">
         {acts && <Act store={store} action={acknowledgement(i)} label={i.acknowledged ? "Unacknowledge" : "Acknowledge"} primary={!i.acknowledged} testid="acknowledge" />}
         {mayOperate && presets.length > 0 && <SilenceButton store={store} subject={`incident ${id}`} presets={presets} />}
+        {mayOperate && i.endpoints && (
+          <MarkButtons store={store} group={i.endpoints[0]?.group} routes={i.endpoints.map((e) => `${e.method} ${e.route}`)} backend={lacking} />
+        )}
         {acts && !i.until && i.episodes && (
           <Act store={store} action={declareUsual(id)} label="Declare usual" title="Declare this level usual?" testid="usual"
             effect="The incident ends. From now on, only traffic that is worse than this opens another." />

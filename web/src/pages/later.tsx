@@ -19,6 +19,7 @@ export const LOADERS = {
   TokensPage: async (): Promise<View> => (await import("./tokens")).TokensPage,
   ObjectivesPage: async (): Promise<View> => (await import("./objectives")).ObjectivesPage,
   ObjectivePage: async (): Promise<View> => (await import("./objectives")).ObjectivePage,
+  MarksPage: async (): Promise<View> => (await import("./endpointmarks")).MarksPage,
   ReceiversPage: async (): Promise<View> => (await import("./receivers")).ReceiversPage,
   UploadPage: async (): Promise<View> => (await import("./upload")).UploadPage,
 };
