@@ -5,7 +5,7 @@
 import { lacks, may, mayReadConsumers, mayReadRequests } from "./access";
 import type {
   Alerts, AlertSettings, ReceiverList, APIKeys, AuditList, AuditVerdict, BackendNameList, BudgetReport, Clients, ConsumerList, Diff, EndpointChanges, EndpointList, EventList, Group, GroupList, GroupShares, Headline, Incident, IncidentDetail, IncidentList,
-  LastMinute, License, ManagerGroup, MarkList, Me, Node, NodeLogs, ObjectiveList, Quotas, ReasonList, RequestList, RequestSummary, RevisionList, Revocations, Rollout, RolloutList, SenderList, SessionList, SetupStepList, SilenceList, TokenList, TrafficList, Trouble, Verdict,
+  LastMinute, License, ManagerGroup, MarkList, Me, Node, NodeLogs, ObjectiveList, ProgramList, Quotas, ReasonList, RequestList, RequestSummary, RevisionList, Revocations, Rollout, RolloutList, SenderList, SessionList, SetupStepList, SilenceList, TokenList, TrafficList, Trouble, Verdict,
 } from "./api";
 import { availabilityPath, peaksPath, periodPath, trialPath } from "./availability";
 import { deployPath, deploysPath, examplesPath } from "./deploys";
@@ -144,6 +144,10 @@ const MOST_CALLERS = 500;
 /** Who has made the requests that a view of /requests finds, if it is asked for. */
 export const callersPath = (route: Route): Path<RequestSummary> | undefined =>
   route.query.get("show") === "callers" ? during("/v1/requests/summary", windowOf(route), { ...searchOf(route.query), limit: String(MOST_CALLERS) }) : undefined;
+
+/** The programs that have made them, if those are asked for. */
+export const programsPath = (route: Route): Path<ProgramList> | undefined =>
+  route.query.get("show") === "programs" ? during("/v1/requests/programs", windowOf(route), { ...searchOf(route.query), by: route.query.get("by") ?? "", limit: String(MOST_CALLERS) }) : undefined;
 
 /** The clients of the last five minutes by traces. They stand in if nodes have counted none. */
 export const tracedClientsPath = (node: string, scope: Search, counted: Clients | undefined): Path<RequestSummary> | undefined =>
@@ -348,7 +352,7 @@ export function needs(s: NeedsOf): Need[] {
       ];
     }
     case "requests": {
-      const only = guessPath(query) ?? callersPath(s.route);
+      const only = guessPath(query) ?? callersPath(s.route) ?? programsPath(s.route);
       return [...(only ? [only] : [...searchPaths(s.route, data), countPath(s.route, data) ?? []].flat()).map(once), ...names]; // rows that move cannot be read or clicked
     }
     case "clients": {

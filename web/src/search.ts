@@ -5,7 +5,7 @@ import { type Params, type Values, valuesOf, withParams } from "./routes";
 
 /** The parameters that select requests, with their names for people. The last two are only for traces, whose service can be any sender. */
 const LABELS = {
-  trace_id: "trace", request_id: "X-Request-Id", client: "client", consumer: "consumer", method: "method", path: "path", route: "endpoint", route_prefix: "endpoints below",
+  trace_id: "trace", request_id: "X-Request-Id", client: "client", program: "program", consumer: "consumer", method: "method", path: "path", route: "endpoint", route_prefix: "endpoints below",
   status: "status", reason: "reason", result: "result", call_result: "result of a call",
   kind: "outcome", failed: "not served", slow: "unusually slow", group: "group", node: "node", revision: "revision", backend: "backend",
   incident: "counted by incident", episode: "episode", harm: "harm",

@@ -7,7 +7,7 @@ import { plurals, singles } from "./terms";
 export function spanTags(search: Search): { tags: Record<string, string>; ignored: Condition[] } {
   const s = singles(search);
   const { address, port } = splitBackend(s.backend ?? "");
-  const ignored = [...plurals(search).filter((key) => key !== "environment"), ...(["incident", "harm", "episode", "kind", "result", "call_result", "failed"] as const).filter((key) => s[key] && (s[key] !== "failed" || key === "harm"))];
+  const ignored = [...plurals(search).filter((key) => key !== "environment"), ...(["program", "incident", "harm", "episode", "kind", "result", "call_result", "failed"] as const).filter((key) => s[key] && (s[key] !== "failed" || key === "harm"))];
   const tags = Object.entries({
     "http.request.header.x-request-id": s.request_id && JSON.stringify([s.request_id]), "client.address": s.client, "url.path": s.path, "http.route": s.route,
     "http.request.method": s.method, "http.response.status_code": s.status, error: [s.kind, s.result, s.call_result].includes("failed") && "true",

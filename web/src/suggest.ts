@@ -4,7 +4,7 @@ import { type Condition, HEX_ID, isFilter, labelOf, type Search } from "./search
 import { joinEndpoint, opposite, searchFrom, termsOf } from "./terms";
 
 const TRACEPARENT = /^[0-9a-f]{2}-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$/i;
-const NAMED = /^(consumer|node|group|backend|endpoint|route|reason|status|revision|method|client|service|environment|operation)(?:[:=]\s*|\s+)(.+)/i;
+const NAMED = /^(consumer|node|group|backend|endpoint|route|reason|status|revision|method|client|program|service|environment|operation)(?:[:=]\s*|\s+)(.+)/i;
 /** A parameter or a wildcard, which only a route has. */
 const PLACEHOLDER = /\{|\/:|\*$/;
 

@@ -11,7 +11,7 @@ import { managerNow, type Store, useNodeNames } from "../store";
 import type { TraceView } from "../trace";
 import { nameOfResult, reasonOf } from "../traffic";
 import { useChoices } from "./choices";
-import type { Column } from "./column";
+import { type Column, exportOnly } from "./column";
 import { Shape, Time } from "./marks";
 import { Scatter } from "./scatter";
 import { Table } from "./table";
@@ -33,6 +33,7 @@ export function RequestTable({ store, requests, empty }: { store: Store; request
     { key: "consumer", label: "Consumer", sort: (r) => r.consumer, cell: (r) => <span class="message">{filter("consumer", r.consumer)}{r.consumer_is_reported && <span class="aside"> reported</span>}</span> },
     { key: "client", label: "Client", sort: (r) => r.client, cell: (r) => filter("client", r.client) },
     { key: "node", label: "Gateway", sort: (r) => nameOf(r.node ?? ""), cell: (r) => filter("node", r.node, nameOf(r.node ?? "")) },
+    exportOnly("program", "Program", (r) => r.program ?? ""),
   ];
   return (
     <div class="found">

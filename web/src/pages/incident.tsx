@@ -14,6 +14,7 @@ import { IncidentCharts } from "../components/incidentchart";
 import { ENDINGS, lasted, Phrases, sentenceOf, timeOf } from "../components/incidents";
 import { Shape, Time } from "../components/marks";
 import { Origins } from "../components/origins";
+import { ProgramLink } from "../components/programlink";
 import { useMembers, useScope } from "../components/names";
 import { MarkButtons } from "../components/markbuttons";
 import { SilenceButton } from "../components/silencebutton";
@@ -79,6 +80,7 @@ function Report({ store, incident, now }: { store: Store; incident: IncidentDeta
           {i.returns && <Fact name="Reopened">{plural(i.returns, "time")}</Fact>}
           {i.objectives?.map((o) => <Fact key={objectiveHref(o)} name="Burned the budget of"><a href={objectiveHref(o)}>{o.name}</a></Fact>)}
         </Facts>
+        <ProgramLink store={store} incident={i} now={now} />
       </section>
       <Respond store={store} i={i} now={now} />
       {i.warnings?.map((w) => <p key={w} class="problem">{w}</p>)}

@@ -21,6 +21,7 @@ export const LOADERS = {
   ObjectivePage: async (): Promise<View> => (await import("./objectives")).ObjectivePage,
   MarksPage: async (): Promise<View> => (await import("./endpointmarks")).MarksPage,
   ReceiversPage: async (): Promise<View> => (await import("./receivers")).ReceiversPage,
+  Programs: async (): Promise<View> => (await import("./programs")).Programs,
   UploadPage: async (): Promise<View> => (await import("./upload")).UploadPage,
 };
 

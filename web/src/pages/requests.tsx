@@ -18,6 +18,7 @@ import {
   limitOf,
   MOST_REQUESTS,
   operationsPath,
+  programsPath,
   searchPaths,
   servicesPath,
   tracesPath,
@@ -29,6 +30,7 @@ import { type Store, useData, useStore } from "../store";
 import { selectsUnknown } from "../terms";
 import { viewTrace } from "../trace";
 import { Callers } from "../components/callers";
+import { LaterPage } from "./later";
 
 const RESULTS: Record<string, string> = {
   "": "All",
@@ -84,7 +86,8 @@ export function RequestsPage({ store }: { store: Store }) {
             label="Show"
             name="show"
             chosen={query.get("show") ?? ""}
-            options={{ "": "Requests", callers: "Callers" }}
+            options={{ "": "Requests", callers: "Callers", programs: "Programs" }}
+            also={{ by: "" }}
           />
         )}
         {traces && (
@@ -108,6 +111,7 @@ export function RequestsPage({ store }: { store: Store }) {
 function Requests({ store }: { store: Store }) {
   const route = useStore(store, (s) => s.route);
   if (guessPath(route.query)) return <Guess store={store} query={route.query} />;
+  if (programsPath(route)) return <LaterPage key="programs" store={store} view="Programs" />;
   const callers = callersPath(route);
   return callers ? (
     <>
