@@ -138,7 +138,7 @@ test("the deploy of a backend has its traffic and its link, and no verdict", () 
   const list = page("/deploys", overview([]), NOW, as("viewer"), {
     [deploysPath(windowOf(parseRoute("/deploys")))]: { items: [deployWith("")] },
   });
-  expect(list).toMatch(/Backend billing &lt;b>2\.0.*not judged.*It was calm\./);
+  expect(list).toMatch(/Backend billing: &lt;b>2\.0.*not judged.*It was calm\./);
   expect(viewOf("https://ci.test/7")).toMatch(/href="https:\/\/ci\.test\/7".*data-label="Failed" data-value="0\.25"/);
   expect(viewOf("javascript:alert(1)")).not.toContain("javascript:");
   expect(list + viewOf("")).not.toContain("pending");

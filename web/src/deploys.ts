@@ -25,9 +25,9 @@ export const versionName = (version: string | undefined): string =>
 
 export const isRestart = (d: Deploy): boolean => d.version === d.previous_version;
 
-/** "1.4.0 → 1.5.0", or "Backend billing 1.4.0 → 1.5.0". */
+/** "1.4.0 → 1.5.0", or "Backend billing: 1.4.0 → 1.5.0". */
 export function changeOf(d: Deploy): string {
-  if (d.of_backend) return `Backend ${d.service} ${d.previous_version ? `${d.previous_version} → ` : ""}${d.version}`;
+  if (d.of_backend) return `Backend ${d.service}: ${d.previous_version ? `${d.previous_version} → ` : ""}${d.version}`;
   return isRestart(d) ? "Restart" : `${versionName(d.previous_version)} → ${versionName(d.version)}`;
 }
 
