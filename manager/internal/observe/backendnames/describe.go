@@ -32,6 +32,11 @@ func (v view) describe(name string) api.BackendName {
 		if warning := v.misfit(id); isGiven && warning != "" {
 			n.Warnings = append(n.Warnings, warning)
 		}
+		for _, address := range v.Ports(id) {
+			if other := v.team[address]; other != "" && other != name {
+				n.Warnings = append(n.Warnings, fmt.Sprintf("Of the ports of %s, %s has the name %s.", id, address, other))
+			}
+		}
 	}
 	isOtherHost := v.isKnown(binnacle.BackendID(name)) && !slices.Contains(v.NamesAt(binnacle.BackendID(name)), name)
 	if isOtherHost || !v.IsName(name) {

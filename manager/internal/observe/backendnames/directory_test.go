@@ -72,6 +72,7 @@ func TestHostKeepsItsMeaningBesideAName(t *testing.T) {
 func TestNameThatFitsNothingSaysSo(t *testing.T) {
 	team := map[string]given{
 		"fits":     {Hosts: []binnacle.BackendID{"apps:8001", "node", "node-2:80"}},
+		"whole":    {Hosts: []binnacle.BackendID{"node-3"}},
 		"typo":     {Hosts: []binnacle.BackendID{"nodes-2:80"}},
 		"port":     {Hosts: []binnacle.BackendID{"apps:8003"}},
 		"untraced": {Hosts: []binnacle.BackendID{"quiet:80"}},
@@ -83,6 +84,7 @@ func TestNameThatFitsNothingSaysSo(t *testing.T) {
 	}
 	for name, want := range map[string]string{
 		"fits": "", "typo": "Did you mean node-2:80?", "port": "only to apps:8001", "untraced": "no span shows", "quiet": "as the host",
+		"whole": "node-3:80 has the name quiet",
 	} {
 		got := v.describe(name).Warnings
 		if (want == "") != (len(got) == 0) || !strings.Contains(fmt.Sprint(got), want) {
