@@ -154,10 +154,11 @@ func (e *episode) foundImpacts() map[api.IncidentEndpoint]impact {
 		for _, h := range f.Endpoints {
 			i := all[h.Endpoint()]
 			i.isSustained = i.isSustained || (hasLasted && h.Share() >= least)
-			if requests := h.Harmed * f.Until.Sub(f.Beginning.Since).Seconds(); f.Symptom.Class == harm.Incomplete {
-				i.incomplete += max(requests, 1)
+			requests := max(h.Harmed*f.Until.Sub(f.Beginning.Since).Seconds(), 1)
+			if f.Symptom.Class == harm.Incomplete {
+				i.incomplete += requests
 			} else {
-				i.others += max(requests, 1)
+				i.others += requests
 			}
 			all[h.Endpoint()] = i
 		}
