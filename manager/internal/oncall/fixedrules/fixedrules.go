@@ -340,7 +340,7 @@ func (r *Reviewer) dueCases(now time.Time) map[subject]alertCase {
 	})
 	copies := map[subject]alertCase{}
 	for s, c := range r.cases {
-		if isQuiet := !c.raised.Equal(now) && !c.lasts(); isQuiet && c.hasPaged {
+		if !c.raised.Equal(now) && !c.lasts() { // Its next failures are judged anew.
 			c.leniency = leniency{}
 		}
 		copies[s] = *c

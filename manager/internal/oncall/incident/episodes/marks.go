@@ -175,7 +175,8 @@ func (m *maker) withMarks(in *Incident, e *episode, without api.Severity) (api.S
 	// Later rounds of one tick know more than its first, and nobody has heard of that.
 	hasPaged := e.Severity == api.Critical && !e.raised.Equal(m.Now)
 	isPartlyKnown := len(e.exposures) < e.EndpointCount && e.Marked.Level != api.MarkOptional
-	e.isOptional = effect.Level == api.MarkOptional && in.CriticalBecause == "" && !(hasPaged && isPartlyKnown)
+	hasBurned := len(in.Objectives) > 0
+	e.isOptional = effect.Level == api.MarkOptional && !hasBurned && !(hasPaged && isPartlyKnown)
 	switch {
 	case e.isOptional && hasPaged:
 		effect.Lowered = true
