@@ -116,7 +116,9 @@ func (l *maintenanceLab) awaitSeverity(want api.Severity) (found api.Incident) {
 	l.t.Helper()
 	testkit.WaitFor(l.t, "the incident is "+string(want), func() error {
 		list := must(l.client.Incidents(l.t.Context(), time.Time{}, time.Time{}))
-		i := slices.IndexFunc(list, func(in api.Incident) bool { return in.ID != "" && in.Counts[api.HarmIncomplete] > 0 && in.Severity == want })
+		i := slices.IndexFunc(list, func(in api.Incident) bool {
+			return in.ID != "" && in.Counts[api.HarmIncomplete] > 0 && in.Severity == want
+		})
 		if i < 0 {
 			return fmt.Errorf("got %+v", list)
 		}
