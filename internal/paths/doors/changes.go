@@ -9,6 +9,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/internal/counts/route"
 	"github.com/binnacle-project/binnacle/internal/paths/routing"
+	"github.com/binnacle-project/binnacle/internal/paths/spelling"
 	"github.com/binnacle-project/binnacle/internal/schema/blocks"
 )
 
@@ -76,18 +77,30 @@ func (p *Plan) NewClosures(before *Plan) (found []Closure) {
 	return found
 }
 
+// indexOf returns a function that selects among some doors, in their order, at least those that meet another one.
+func indexOf(all []*Door) func(*Door) []*Door {
+	index := spelling.NewHeadIndex(all, func(d *Door) spelling.Pattern { return d.Pattern })
+	return func(d *Door) (near []*Door) {
+		for _, i := range index.Near(d.Pattern) {
+			near = append(near, all[i])
+		}
+		return near
+	}
+}
+
 // A Takeover is a new endpoint that gets requests of an old one.
 type Takeover struct{ New, Old *config.EndpointConfig }
 
 // Takeovers returns those since before. The catch-all loses only what no other endpoint had.
 func (p *Plan) Takeovers(before *Plan) (found []Takeover) {
 	old, kept := before.byIdentity(), p.byIdentity()
+	near := indexOf(before.routes)
 	for _, d := range p.routes {
 		if old[identity(d.Endpoint)] != nil || routing.IsCatchAll(d.Endpoint) {
 			continue
 		}
 		n := len(found)
-		for _, was := range before.routes {
+		for _, was := range near(d) {
 			if _, narrower := d.Pattern.Compare(was.Pattern); narrower && d.Method == was.Method && d.Pattern.Meets(was.Pattern) && kept[identity(was.Endpoint)] != nil {
 				found = append(found, Takeover{d.Endpoint, was.Endpoint})
 			}
@@ -114,12 +127,13 @@ func (p *Plan) Exposures(before *Plan) (found []Exposure) {
 		all = append(all, before.calls[d.Endpoint]...)
 		byEndpoint[identity(d.Endpoint)] = append(byEndpoint[identity(d.Endpoint)], before.calls[d.Endpoint]...)
 	}
+	near := indexOf(all)
 	for _, d := range p.routes {
 		own := p.predecessors(p.calls[d.Endpoint], byEndpoint[identity(d.Endpoint)])
 		for _, call := range p.calls[d.Endpoint] {
-			earlier := all
-			if was := own[call]; was != nil {
-				earlier = []*Door{was}
+			earlier := []*Door{own[call]}
+			if own[call] == nil {
+				earlier = near(call)
 			}
 			for _, was := range earlier {
 				if lacks := p.lacks(call, was); lacks != nil {
