@@ -23,9 +23,9 @@ const maxBytes = 16 << 20
 // envPrefix begins the variables that override top-level keys.
 const envPrefix = "KRAKEND_"
 
-// Load is Read for those who want the JSON alone.
+// Load is Read for a gateway that will run the file, and wants the JSON alone.
 func Load(file string, environ []string) ([]byte, error) {
-	s, err := Read(file, environ)
+	s, err := read(file, environ, krakendfile.NewSourceToRun)
 	if err != nil {
 		return nil, err
 	}
@@ -42,11 +42,15 @@ func Load(file string, environ []string) ([]byte, error) {
 // A file that cannot be read as what it is gives a *krakendfile.Error, but for
 // broken JSON: whoever uses it says what is wrong.
 func Read(file string, environ []string) (*krakendfile.Source, error) {
+	return read(file, environ, krakendfile.NewSource)
+}
+
+func read(file string, environ []string, decode func(name string, text []byte) (*krakendfile.Source, error)) (*krakendfile.Source, error) {
 	text, rendered, err := Text(file, environ)
 	if err != nil {
 		return nil, err
 	}
-	s, err := krakendfile.NewSource(file, text)
+	s, err := decode(file, text)
 	var broken *krakendfile.Error
 	if rendered && errors.As(err, &broken) { // nobody sees that text
 		for i := range broken.Faults {

@@ -61,6 +61,11 @@ func Read(s *Source, use Use) *File {
 		f.Faults = append(f.Faults, s.syntaxFault())
 		return f
 	}
+	if use == ToCheck && nestsDeeper(f.Document, maxNesting) { // A deeper file may have been serving, so it runs.
+		f.Document = nil
+		f.Faults = append(f.Faults, api.Fault{Stage: StageParse, Message: errTooDeep.Error()})
+		return f
+	}
 	f.restoreDigits()
 	if use == ToCheck {
 		for _, k := range s.places().twice {

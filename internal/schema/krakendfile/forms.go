@@ -16,14 +16,17 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// fromYAML converts a document of YAML.
-func fromYAML(text []byte) ([]byte, *api.Fault) {
-	return convert("YAML", text, func() (any, error) {
+// fromYAML converts a document of YAML to at most about limit bytes.
+func fromYAML(text []byte, limit int) ([]byte, *api.Fault) {
+	return convert("YAML", text, limit, func() (any, error) {
 		d := yaml.NewDecoder(bytes.NewReader(text))
 		var root yaml.Node
 		var doc, next any
 		if err := d.Decode(&root); err != nil {
 			return nil, err
+		}
+		if expandedBytes(&root, limit, map[*yaml.Node]int{}) > limit {
+			return nil, errTooLarge
 		}
 		keepDates(&root, false)
 		if err := root.Decode(&doc); err != nil {
@@ -46,9 +49,12 @@ func keepDates(n *yaml.Node, inExamples bool) {
 	}
 }
 
-// fromTOML converts a document of TOML.
-func fromTOML(text []byte) ([]byte, *api.Fault) {
-	return convert("TOML", text, func() (any, error) {
+// fromTOML converts a document of TOML to at most about limit bytes.
+func fromTOML(text []byte, limit int) ([]byte, *api.Fault) {
+	return convert("TOML", text, limit, func() (any, error) {
+		if tomlNestsDeeper(text, maxDecodedNesting) {
+			return nil, errTooDeep
+		}
 		t, err := toml.LoadBytes(text)
 		if err != nil {
 			return nil, err
@@ -61,8 +67,11 @@ func fromTOML(text []byte) ([]byte, *api.Fault) {
 var parserPlace = regexp.MustCompile(`(?:line (\d+)|\((\d+), (\d+)\)): `)
 
 // convert guards against parsers that panic on outside bytes.
-func convert(form string, text []byte, parse func() (any, error)) (out []byte, f *api.Fault) {
+func convert(form string, text []byte, limit int, parse func() (any, error)) (out []byte, f *api.Fault) {
 	fault := func(err error) *api.Fault {
+		if errors.Is(err, errTooLarge) || errors.Is(err, errTooDeep) {
+			return &api.Fault{Stage: StageParse, Message: err.Error()}
+		}
 		f := &api.Fault{Stage: StageParse, Message: "this cannot be read as " + form, Detail: "this cannot be read as " + form + ": " + err.Error()}
 		if m := parserPlace.FindStringSubmatch(err.Error()); m != nil {
 			f.Line, _ = strconv.Atoi(m[1] + m[2])
@@ -86,6 +95,9 @@ func convert(form string, text []byte, parse func() (any, error)) (out []byte, f
 	doc = clean(doc)
 	if _, ok := doc.(map[string]any); !ok {
 		return nil, &api.Fault{Stage: StageParse, Line: 1, Column: 1, Message: "a configuration must have top-level keys, such as version and endpoints"}
+	}
+	if indentedBytes(doc, 0) > limit {
+		return nil, fault(errTooLarge)
 	}
 	if out, err = json.MarshalIndent(doc, "", "  "); err != nil {
 		return nil, fault(err)
@@ -152,6 +164,8 @@ type jsonWalk struct {
 	// file of one line takes no longer than others.
 	last   place
 	offset int
+	// depth counts the values that have begun and not ended.
+	depth int
 	// visit, unless nil, gets each value when it has ended.
 	visit func(pointer string, s span)
 }
@@ -178,6 +192,12 @@ func (w *jsonWalk) value(pointer string) {
 	if w.visit != nil {
 		defer func() { w.visit(pointer, span{start, int(w.dec.InputOffset())}) }()
 	}
+	if w.depth > maxNesting { // Each level would have a longer pointer.
+		_ = w.dec.Decode(new(json.RawMessage)) // the text is valid
+		return
+	}
+	w.depth++
+	defer func() { w.depth-- }()
 	t, err := w.dec.Token()
 	if err != nil {
 		return

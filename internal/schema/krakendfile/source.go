@@ -2,6 +2,7 @@ package krakendfile
 
 import (
 	"bytes"
+	"math"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -29,6 +30,16 @@ type Source struct {
 // NewSource decodes text. The extension of name selects the format, or else the text
 // itself does. An error is an *Error. Broken JSON is reported later, by Read.
 func NewSource(name string, text []byte) (*Source, error) {
+	return newSource(name, text, maxConvertedBytes)
+}
+
+// NewSourceToRun is NewSource for a gateway's own file, which may have been serving before its converted size had a limit.
+func NewSourceToRun(name string, text []byte) (*Source, error) {
+	const unlimited = math.MaxInt / 4 // Sums of such sizes do not overflow.
+	return newSource(name, text, unlimited)
+}
+
+func newSource(name string, text []byte, limit int) (*Source, error) {
 	text, f := toUTF8(text)
 	if f != nil {
 		return nil, &Error{Faults: []api.Fault{*f}}
@@ -36,10 +47,10 @@ func NewSource(name string, text []byte) (*Source, error) {
 	s := &Source{JSON: text}
 	switch form(name, text) {
 	case formYAML:
-		s.JSON, f = fromYAML(text)
+		s.JSON, f = fromYAML(text, limit)
 		s.places = sync.OnceValue(func() places { return yamlPlaces(text) })
 	case formTOML:
-		s.JSON, f = fromTOML(text)
+		s.JSON, f = fromTOML(text, limit)
 		s.places = sync.OnceValue(func() places { return tomlPlaces(text) })
 	default: // whoever reads it says what is wrong
 		s.places = sync.OnceValue(func() places { return jsonPlaces(text) })
