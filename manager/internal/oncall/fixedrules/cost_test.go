@@ -15,6 +15,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/testing/tallytest"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/importance"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
 )
 
@@ -86,6 +87,7 @@ func (f *largeFleet) startReviewer(t *testing.T) *Reviewer {
 			defer f.mu.Unlock()
 			return append([]api.Alert(nil), f.firing...)
 		},
+		Marks:     func() importance.Table { return importance.Table{} },
 		Pending:   func() []api.Alert { return nil },
 		Incidents: func() []api.Incident { return nil },
 		Describe: func(in api.Incident, _ wording.Failures) api.Incident {

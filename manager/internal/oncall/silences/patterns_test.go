@@ -11,11 +11,11 @@ import (
 
 func TestOnlyNewPatternsAreBounded(t *testing.T) {
 	for pattern, fits := range map[string]bool{
-		`gw-[0-9a-f]{8}-\d{1,3}`:                           true,
-		strings.Repeat("(a|b*)", 160):                      true,
-		"(?:ab){1000}":                                     true,
-		"(?:abc){1000}":                                    false,
-		"(?:(?:abc){30}){30}":                              false,
+		`gw-[0-9a-f]{8}-\d{1,3}`:      true,
+		strings.Repeat("(a|b*)", 160): true,
+		"(?:ab){1000}":                true,
+		"(?:abc){1000}":               false,
+		"(?:(?:abc){30}){30}":         false,
 		"(?:" + strings.Repeat("[a-z]b", 150) + "){1000,}": false,
 	} {
 		matchers := []api.Matcher{{Name: "service", Value: "shop"}, {Name: "node", Op: "!~", Value: pattern}}
