@@ -120,14 +120,18 @@ func newMarkSet(conn *connection, level api.MarkLevel) *cobra.Command {
 	return cmd
 }
 
+func markSubject(route, backend string) string {
+	return onlyIf(backend != "", "backend "+backend+" at ") + route
+}
+
 func markText(m *api.Mark) string {
-	return onlyIf(m.Backend != "", "backend "+m.Backend+" at ") + m.Route + " is " + string(m.Level) + " in " + m.Service
+	return markSubject(m.Route, m.Backend) + " is " + string(m.Level) + " in " + m.Service
 }
 
 func printMarkTrial(w io.Writer, t *api.MarkTrial) {
 	m := &t.Mark
 	printf(w, "Mark: %s%s.\n", markText(m), onlyIf(t.Replaces != "" && t.Replaces != m.Level, ", and no longer "+string(t.Replaces)))
-	if m.EndpointCount > 0 {
+	if len(m.Warnings) == 0 {
 		more := onlyIf(m.EndpointCount > len(m.Endpoints), " and more")
 		printf(w, "It fits %s: %s%s.\n", words.Plural(m.EndpointCount, "endpoint"), strings.Join(m.Endpoints, ", "), more)
 	}
@@ -154,7 +158,8 @@ func newMarkRemove(conn *connection) *cobra.Command {
 				if err := c.DeleteMark(ctx, target); err != nil {
 					return err
 				}
-				return conn.done(cmd, map[string]string{"removed": target.Route}, "Removed the mark of %s.\n", target.Route)
+				subject := markSubject(target.Route, target.Backend)
+				return conn.done(cmd, map[string]string{"removed": subject}, "Removed the mark of %s.\n", subject)
 			})
 		},
 	}

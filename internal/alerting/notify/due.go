@@ -226,7 +226,7 @@ func (e *entry) take(s alerting.Story) {
 		ID: in.ID, Kind: in.Kind, Since: in.Since, Until: in.Until, Requests: in.Requests, ConsumerCount: in.ConsumerCount, Returns: in.Returns,
 		Groups: in.Groups, Backends: in.Backends, Nodes: in.Nodes, Acknowledged: in.Acknowledged, UsualSince: in.UsualSince, Ending: in.Ending,
 		Estimated: in.Estimated, ReportedUsers: in.ReportedUsers, Relapsed: in.Relapsed, CriticalBecause: in.CriticalBecause,
-		Counts: in.Counts, AtLeast: in.AtLeast,
+		Counts: in.Counts, AtLeast: in.AtLeast, Marked: in.Marked,
 	}
 	if in.Kind == api.IncidentAlert {
 		e.Incident.Cause = in.Cause

@@ -44,6 +44,10 @@ func (m message) layOut(n notice, sentence string) layout {
 	case isEscalation && n.Incident.CriticalBecause != "":
 		l.change = "Escalated, because " + n.Incident.CriticalBecause + "."
 		l.sentence = strings.Replace(l.sentence, " "+n.Incident.WhyCritical(), "", 1)
+	case isEscalation && n.Incident.Marked.Level == api.MarkVital:
+		because := ", because " + n.Incident.Marked.Because + "."
+		l.change = "Escalated" + because
+		l.sentence = strings.Replace(l.sentence, " That is critical"+because, "", 1)
 	case isEscalation:
 		l.change = n.escalation(m.now)
 	case n.isNews() && (!n.keepsState || n.step == stepPage): // Otherwise the sentence is that of the whole incident.

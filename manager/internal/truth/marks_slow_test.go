@@ -169,6 +169,16 @@ func TestAMarkIsTriedOnPastIncidents(t *testing.T) {
 		f("vital", "/offers")
 		f("optional", "/parcels")
 		f("vital", "/rates")
+
+		c.pass(2*time.Minute, func(int) {
+			for _, route := range slices.Repeat([]string{"/offers", "/rates"}, 3) {
+				g.serveOne(route, lockedOut, ms)
+				g.serveOne("/parcels", served, 15*ms)
+			}
+		})
+		trial := get[api.MarkTrial](c.manager, "/v1/marks/trial?service=store&level=optional&route=/rates")
+		c.want("a mark of a part", trial.Summary,
+			"It would have changed none of 3 incidents in the last 30 days. An incident that it covers in part stays critical, because of GET /offers.")
 	})
 }
 

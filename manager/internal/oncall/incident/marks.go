@@ -27,8 +27,9 @@ func (w *Watcher) IsLowered(a api.Alert) bool {
 }
 
 // TryMarks compares the severities that the incidents of a group's traffic would have had since some time, with two
-// tables of marks. It lists all that differ, the latest first.
-func (w *Watcher) TryMarks(g binnacle.Group, since time.Time, before, after importance.Table) (trial api.MarkTrial) {
+// tables of marks. It lists all that differ, the latest first. beyond has in order the endpoints that keep critical
+// the incidents which the second table covers in part.
+func (w *Watcher) TryMarks(g binnacle.Group, since time.Time, before, after importance.Table) (trial api.MarkTrial, beyond []string) {
 	heirs := w.services().Heirs()
 	for stored := range w.records(since, time.Time{}) {
 		if !stored.OfTraffic() || heirs.Of(stored.Group) != g {
@@ -45,9 +46,12 @@ func (w *Watcher) TryMarks(g binnacle.Group, since time.Time, before, after impo
 			trial.Incidents = append(trial.Incidents, changed)
 		case !isSure:
 			trial.Unknown++
+		case becomes == api.Critical:
+			beyond = append(beyond, r.BeyondMark(before, after)...)
 		}
 	}
 	trial.Changed = len(trial.Incidents)
 	slices.SortFunc(trial.Incidents, func(a, b api.MarkedIncident) int { return b.Since.Compare(a.Since) })
-	return trial
+	slices.Sort(beyond)
+	return trial, slices.Compact(beyond)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/buildinfo"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/report/words"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/importance"
 )
@@ -27,14 +28,14 @@ type describer struct {
 	endpoints func() map[binnacle.Group][]api.IncidentEndpoint
 	backends  func() []string
 	means     func(typed string, id binnacle.BackendID) bool
-	hostsOf   func(name string) []binnacle.BackendID
+	names     *backendnames.Directory
 	// older is the name of a manager that knows no marks, or "".
 	older string
 }
 
 func (a API) describer(ctx context.Context) describer {
 	d := describer{Known: a.Known(ctx), services: a.Marks.o.Services(), means: a.Marks.tableOf(nil).Means, older: a.Marks.olderManager()}
-	d.hostsOf = a.Marks.o.Backends().HostsOf
+	d.names = a.Marks.o.Backends()
 	d.backends = sync.OnceValue(d.Backends)
 	d.endpoints = sync.OnceValue(func() map[binnacle.Group][]api.IncidentEndpoint {
 		heirs := d.services.Heirs()
@@ -69,13 +70,13 @@ func (d describer) describe(r record) api.Mark {
 
 // whyNoBackend says why no counted backend is the one that a mark names.
 func (d describer) whyNoBackend(typed string) string {
-	for _, id := range append([]binnacle.BackendID{binnacle.BackendID(typed)}, d.hostsOf(typed)...) {
+	for _, id := range append([]binnacle.BackendID{binnacle.BackendID(typed)}, d.names.HostsOf(typed)...) {
 		if host, _ := id.Split(); slices.Contains(d.backends(), host) {
 			return "A stock KrakenD counts all ports of " + host + " together, so the part of " + typed +
 				" cannot be told from the others. Give it a host name of its own, or mark " + host + "."
 		}
 	}
-	return "No backend has the name or the host " + typed + "." + services.Offer("backend", d.backends())
+	return "No backend has the name or the host " + typed + "." + services.Offer("backend", slices.Concat(d.names.Names(), d.backends()))
 }
 
 // suggest returns a sentence with the endpoint that a mark may mean, or "". It begins with a space.

@@ -29,7 +29,7 @@ type API struct {
 	Marks *Store
 	Known func(context.Context) filters.Known
 	// Try is incident.Watcher.TryMarks.
-	Try func(g binnacle.Group, since time.Time, before, after importance.Table) api.MarkTrial
+	Try func(g binnacle.Group, since time.Time, before, after importance.Table) (_ api.MarkTrial, beyond []string)
 }
 
 var targetParams = feature.Selecting(
@@ -124,16 +124,16 @@ func (a API) try(r *http.Request) (api.MarkTrial, error) {
 		all := a.Marks.present()
 		old, before := all[tried.key()], a.Marks.tableOf(all)
 		all[tried.key()] = tried
-		trial := a.Try(tried.Group, time.Now().Add(-triedOn), before, a.Marks.tableOf(all))
+		trial, beyond := a.Try(tried.Group, time.Now().Add(-triedOn), before, a.Marks.tableOf(all))
 		trial.Incidents = append([]api.MarkedIncident{}, trial.Incidents[:min(trial.Changed, maxListed)]...)
 		trial.Mark = a.describer(ctx).describe(tried)
 		trial.Mark.Version, trial.Replaces = old.version(), old.Level
-		trial.Summary = summarize(&trial)
+		trial.Summary = summarize(&trial, beyond)
 		return trial, nil
 	})
 }
 
-func summarize(t *api.MarkTrial) string {
+func summarize(t *api.MarkTrial, beyond []string) string {
 	if t.Total == 0 {
 		return "The service has had no incident in the last 30 days."
 	}
@@ -142,6 +142,9 @@ func summarize(t *api.MarkTrial) string {
 		changed = words.Exact(t.Changed)
 	}
 	text := "It would have changed " + changed + " of " + words.Plural(t.Total, "incident") + " in the last 30 days."
+	if len(beyond) > 0 {
+		text += " An incident that it covers in part stays critical, because of " + services.List(beyond) + "."
+	}
 	if t.Unknown > 0 {
 		text += " It may have changed " + words.Exact(t.Unknown) + " more, with more endpoints than a record lists."
 	}

@@ -77,6 +77,28 @@ func (r *Record) SeverityWith(marks importance.Table) (worst api.Severity, isSur
 	return worst, isSure
 }
 
+// BeyondMark returns the endpoints that keep an incident from being optional, if a new mark covers others of it.
+func (r *Record) BeyondMark(before, after importance.Table) (others []string) {
+	var isCovered bool
+	for _, p := range r.AllParts() {
+		listed, _ := p.exposures()
+		for i, x := range listed {
+			isOptional := func(marks importance.Table) bool {
+				return marks.Judge(r.Group, listed[i:i+1]).Level == api.MarkOptional
+			}
+			if isOptional(after) {
+				isCovered = isCovered || !isOptional(before)
+			} else if x.Route != "" && p.Unmarked() == api.Critical {
+				others = append(others, x.Method+" "+x.Route)
+			}
+		}
+	}
+	if !isCovered {
+		return nil
+	}
+	return others
+}
+
 // exposures returns those of an episode. Versions up to 0.9 have stored only one share for all its endpoints.
 func (r *Record) exposures() (listed []importance.Exposure, isWhole bool) {
 	if r.Exposures != nil {

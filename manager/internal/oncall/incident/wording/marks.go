@@ -11,6 +11,8 @@ func Marked(in *api.Incident) string {
 	switch effect := in.Marked; {
 	case effect.Level == "":
 		return ""
+	case effect.Lowered && !in.Until.IsZero():
+		return "That was critical until it was lowered to a warning, because " + effect.Because + "."
 	case effect.Lowered:
 		return "That was lowered to a warning, because " + effect.Because + "."
 	case effect.Level == api.MarkOptional:
