@@ -61,6 +61,10 @@ func (s *Service) availability(ctx context.Context, chosen filter.Groups, since,
 	if err != nil {
 		return nil, err
 	}
+	incidents, err := s.incidentsIn(ctx, r)
+	if err != nil {
+		return nil, err
+	}
 	episodes := s.episodesIn(r.span())
 	list := []api.Availability{}
 	for i, j := range all {
@@ -82,7 +86,7 @@ func (s *Service) availability(ctx context.Context, chosen filter.Groups, since,
 			a.Good = new(float64(a.Requests-a.Failed) / float64(a.Requests))
 		}
 		if a.Failed > 0 {
-			if a.Incidents, err = s.charge(ctx, r, services[i], float64(a.Failed), costliestCounted); err != nil {
+			if a.Incidents, err = s.chargeAmong(ctx, r, services[i], incidents[g], float64(a.Failed), costliestCounted); err != nil {
 				return nil, err
 			}
 			a.Incidents = a.Incidents[:min(len(a.Incidents), costliestListed)]

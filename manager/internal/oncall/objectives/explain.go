@@ -167,16 +167,36 @@ func (s *Service) explain(ctx context.Context, r *api.BudgetReport) error {
 	return err
 }
 
+// incidentsIn returns those of a range under the present groups of their services, and of the objectives that they have burned.
+func (s *Service) incidentsIn(ctx context.Context, r storedRange) (map[binnacle.Group][]api.Incident, error) {
+	all, err := s.o.Incidents(ctx, r.since, r.until)
+	byGroup := map[binnacle.Group][]api.Incident{}
+	for _, in := range all {
+		in = r.store.heirs.Incident(in)
+		groups := slices.Clone(in.Groups)
+		for _, id := range in.Objectives {
+			groups = append(groups, id.Group)
+		}
+		slices.Sort(groups)
+		for _, g := range slices.Compact(groups) {
+			byGroup[g] = append(byGroup[g], in)
+		}
+	}
+	return byGroup, err
+}
+
 // charge returns what the largest incidents of a range have spent of an objective in the manager, the costliest
-// first. It counts up to most of them. whole is the number of bad requests that Spent is a share of.
-func (s *Service) charge(ctx context.Context, r storedRange, set setting, whole float64, most int) ([]api.BudgetExpense, error) {
-	incidents, err := s.o.Incidents(ctx, r.since, r.until)
+// first. whole is the number of bad requests that Spent is a share of.
+func (s *Service) charge(ctx context.Context, r storedRange, set setting, whole float64) ([]api.BudgetExpense, error) {
+	incidents, err := s.incidentsIn(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	for i, in := range incidents {
-		incidents[i] = r.store.heirs.Incident(in)
-	}
+	return s.chargeAmong(ctx, r, set, incidents[set.Group], whole, maxListed)
+}
+
+// chargeAmong is charge for some incidents, of which it counts up to most.
+func (s *Service) chargeAmong(ctx context.Context, r storedRange, set setting, incidents []api.Incident, whole float64, most int) ([]api.BudgetExpense, error) {
 	report := api.BudgetReport{Objective: api.Objective{ObjectiveID: set.id(), Latency: set.Latency}}
 	all := suspects(&report, incidents, nil, time.Now())
 	slices.SortStableFunc(all, func(a, b *suspect) int { return cmp.Compare(b.size, a.size) })

@@ -102,7 +102,7 @@ func (s *Service) reportOfSetting(ctx context.Context, set setting) (api.BudgetR
 	}
 	report.Caveats.Backend4xx = min(turned[0].N, report.Failed)
 	report.Caveats.Backend4xxEstimated = turned[0].IsEstimate
-	report.Incidents, err = s.charge(ctx, r, set, report.Allowed, maxListed)
+	report.Incidents, err = s.charge(ctx, r, set, report.Allowed)
 	report.Unexplained = report.Bad()
 	for _, e := range report.Incidents {
 		report.Unexplained -= min(report.Unexplained, e.Bad)

@@ -30,7 +30,7 @@ func (s *Service) try(ctx context.Context, set setting, zone *time.Location) (tr
 	trial.PeriodBudget = all[0].budget(set)
 	trial.Service, trial.Caveats.Lacks = s.namer()(set.id(), trial.State)
 	trial.Days = daysOf(all[0].steps, edges, zone, trial.Allowed)
-	if trial.Incidents, err = s.charge(ctx, r, set, trial.Allowed, maxListed); err != nil {
+	if trial.Incidents, err = s.charge(ctx, r, set, trial.Allowed); err != nil {
 		return trial, err
 	}
 	set.Window = time.Hour.Seconds() // A burn needs no more.

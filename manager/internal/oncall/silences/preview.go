@@ -34,7 +34,7 @@ func (s *Store) preview(ctx context.Context, one *silence) (api.SilencePreview, 
 	notes := one.interpretPaths(known)
 	p, err := s.tryOnPast(ctx, one)
 	p.Notes = notes
-	p.Warnings = s.warnings(one, known)
+	p.Warnings = s.warnings(one, namesOf(known))
 	return p, err
 }
 

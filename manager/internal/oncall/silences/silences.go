@@ -73,7 +73,8 @@ type Store struct {
 	acks            *mirror.Map[api.Acknowledgement] // by the id of the incident
 	pairs           atomic.Pointer[pairs]
 	// checked has the warnings of the silences by their ids, as of the last check.
-	checked atomic.Pointer[map[string][]string]
+	checked  atomic.Pointer[map[string][]string]
+	checking sync.Mutex // orders the checks
 }
 
 // Open reads the control state. Run follows it.
@@ -172,7 +173,7 @@ func (s *Store) prepare(ctx context.Context, r api.SilenceRequest, now time.Time
 }
 
 func (s *Store) shownAfterSave(ctx context.Context, one *silence, preview *api.SilencePreview) api.Silence {
-	s.checkStored(ctx)
+	s.checkSaved(ctx, one.ID)
 	shown := one.at(time.Now())
 	if feature.Caller(ctx).Role >= access.Viewer {
 		shown.Warnings = preview.Warnings

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/prometheus/prometheus/rules"
@@ -60,17 +61,34 @@ func (s *silence) interpretPaths(known filters.Known) (notes []string) {
 	return notes
 }
 
+// knownNames are prepared for the checks of many silences.
+type knownNames struct {
+	filters.Known
+	// byShape returns the endpoints by the shapes of their routes.
+	byShape func() map[string][]api.IncidentEndpoint
+}
+
+func namesOf(known filters.Known) knownNames {
+	return knownNames{known, sync.OnceValue(func() map[string][]api.IncidentEndpoint {
+		byShape := map[string][]api.IncidentEndpoint{}
+		for _, e := range known.Endpoints() {
+			byShape[shapeOf(e.Route)] = append(byShape[shapeOf(e.Route)], e)
+		}
+		return byShape
+	})}
+}
+
 // A check compares the matchers of one silence with the known names.
 type check struct {
 	*Store
-	known     filters.Known
+	known     knownNames
 	directory services.Directory
 	// groups has those that the matchers so far have left. It is nil for all.
 	groups []binnacle.Group
 }
 
 // warnings says why a silence holds back nothing, or spares nothing.
-func (s *Store) warnings(one *silence, known filters.Known) (sentences []string) {
+func (s *Store) warnings(one *silence, known knownNames) (sentences []string) {
 	c := check{Store: s, known: known, directory: s.o.Services()}
 	matchers := slices.Clone(one.matchers)
 	// The endpoints must be those of the services.
@@ -221,9 +239,19 @@ func (c *check) problemOfGroup(m *matcher) string {
 }
 
 func (c *check) problemOfEndpoint(m *matcher) string {
-	endpoints := slices.DeleteFunc(c.known.Endpoints(), func(e api.IncidentEndpoint) bool {
-		return c.groups != nil && !slices.Contains(c.groups, e.Group)
-	})
+	isElsewhere := func(e api.IncidentEndpoint) bool { return c.groups != nil && !slices.Contains(c.groups, e.Group) }
+	isNamed := func(e api.IncidentEndpoint) bool { return !isElsewhere(e) && m.namesEndpoint(e) }
+	byShape := c.known.byShape()
+	// Most matchers name one route, so they need no search.
+	if slices.ContainsFunc(byShape[shapeOf(filter.ParseEndpoint(m.Value, false).Route)], isNamed) {
+		return ""
+	}
+	for _, same := range byShape {
+		if slices.ContainsFunc(same, isNamed) {
+			return ""
+		}
+	}
+	endpoints := slices.DeleteFunc(c.known.Endpoints(), isElsewhere)
 	var names, routes []string
 	for _, e := range endpoints {
 		names = append(names, e.Method+" "+e.Route)
@@ -234,7 +262,7 @@ func (c *check) problemOfEndpoint(m *matcher) string {
 		nearest = names[i]
 	}
 	slices.Sort(names)
-	return unlessNamed(endpoints, m.namesEndpoint, "endpoint", nearestFirst(nearest, slices.Compact(names)))
+	return strings.TrimSpace(services.Offer("endpoint", nearestFirst(nearest, slices.Compact(names))))
 }
 
 func (s *Store) ruleNames() []string {
@@ -280,9 +308,29 @@ func (s *Store) isOfOwnRule(m *matcher) bool {
 	return false
 }
 
-// checkStored compares the silences that are left with the names that a viewer may see.
+// namesOfViewers returns the names that the warnings in the list of silences may have.
+func (s *Store) namesOfViewers(ctx context.Context) knownNames {
+	return namesOf(s.o.Known(feature.WithCall(ctx, &feature.Call{Caller: access.Principal{Role: access.Viewer}})))
+}
+
+// checkSaved brings the warnings of one silence up to date.
+func (s *Store) checkSaved(ctx context.Context, id string) {
+	s.checking.Lock()
+	defer s.checking.Unlock()
+	one, isStored := s.stored(id)
+	if !isStored {
+		return
+	}
+	found := maps.Clone(*s.checked.Load())
+	found[id] = s.warnings(&one, s.namesOfViewers(ctx))
+	s.checked.Store(&found)
+}
+
+// checkStored does so for all that are left.
 func (s *Store) checkStored(ctx context.Context) {
-	known := s.o.Known(feature.WithCall(ctx, &feature.Call{Caller: access.Principal{Role: access.Viewer}}))
+	s.checking.Lock()
+	defer s.checking.Unlock()
+	known := s.namesOfViewers(ctx)
 	found := map[string][]string{}
 	for one := range s.all {
 		if _, isLeft := one.window(time.Now()); isLeft {
