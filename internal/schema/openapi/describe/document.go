@@ -57,6 +57,11 @@ func New(root string, routes []spec.Operation) (*Description, error) {
 		if !slices.ContainsFunc(tags, func(t tag) bool { return t.Name == op.Tag }) {
 			errs = append(errs, fmt.Errorf("%s has the tag %q: want one of %v", op.Pattern, op.Tag, tags))
 		}
+		for _, status := range op.Errors {
+			if problems[status] == "" {
+				errs = append(errs, fmt.Errorf("%s has the error %d, which is not described: leave it to the default response", op.Pattern, status))
+			}
+		}
 		if ids[op.ID] {
 			errs = append(errs, fmt.Errorf("%s: another operation also has the id %s", op.Pattern, op.ID))
 		}

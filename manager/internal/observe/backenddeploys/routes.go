@@ -40,7 +40,7 @@ func (s *Service) Feature() feature.Feature {
 		ID: "recordBackendDeploy", Tag: "events", Summary: "Record the deploy of a backend", Command: "deploys record BACKEND VERSION",
 		Details: "A call that is repeated within ten minutes adds no deploy, and neither does one for a version that traces have " +
 			"just shown. GET /v1/deploys lists the result with backends=true.",
-		Errors:  []int{http.StatusConflict, http.StatusTooManyRequests},
+		Errors:  []int{http.StatusConflict},
 		Handler: feature.CreatedWith(s.recordDeploy),
 	}}}
 }
