@@ -9,7 +9,6 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/buildinfo"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
@@ -127,10 +126,6 @@ func (a API) change(ctx context.Context, name string, hosts []binnacle.BackendID
 
 func (a API) viewOf(ctx context.Context) view {
 	v := view{Directory: a.Names.Directory(), given: a.Names.team.All(), known: a.Known(ctx)}
-	for _, m := range a.Managers() {
-		if m.Version == buildinfo.OldestPeer {
-			v.oldManagers = append(v.oldManagers, m.Name)
-		}
-	}
+	v.oldManagers = feature.OlderManagers(a.Managers())
 	return v
 }

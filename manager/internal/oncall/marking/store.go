@@ -15,11 +15,11 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/buildinfo"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/etag"
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/importance"
 )
@@ -142,12 +142,7 @@ func (s *Store) olderManager() string {
 	if s.o.Managers == nil {
 		return ""
 	}
-	for _, m := range s.o.Managers() {
-		if m.Version == buildinfo.OldestPeer {
-			return m.Name
-		}
-	}
-	return ""
+	return cmp.Or(feature.OlderManagers(s.o.Managers())...)
 }
 
 // Counts returns how many marks each group has.
