@@ -46,7 +46,11 @@ func newDraft(g binnacle.Group, format string, r api.NewRevision) (*draft, error
 		Group: g, Author: r.Author, Message: r.Message, Created: now(), Commit: r.Commit, CommitURL: r.CommitURL,
 	}}
 	if format == formatKrakenD { // nodes always get JSON
-		if source, err := krakendfile.NewSource("", r.Config); err == nil { // validate reports the error
+		source, err := krakendfile.NewSource("", r.Config)
+		if krakendfile.IsTooLarge(err) {
+			return nil, tooLargeConverted()
+		}
+		if err == nil { // validate reports other errors
 			d.config = source.JSON
 		}
 		if text, language := krakendfile.Written(r.Config); language != "json" {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/report/words"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 	"github.com/binnacle-project/binnacle/rollout/blob"
 )
 
@@ -35,6 +36,11 @@ func invalid(detail string, args ...any) *api.Problem {
 func tooLarge(bytes int) error {
 	return problem(http.StatusRequestEntityTooLarge, "Configuration too large",
 		"the configuration is %d bytes, and the limit is %d: move large parts, such as static responses, into backends", bytes, blob.MaxBytes)
+}
+
+func tooLargeConverted() error {
+	return problem(http.StatusRequestEntityTooLarge, "Configuration too large",
+		"the file stands for over %d MiB of JSON, and the limit is %d MiB: use fewer aliases or less nesting", krakendfile.MaxBytes>>20, blob.MaxBytes>>20)
 }
 
 // faultsProblem is the problem of a configuration with faults.

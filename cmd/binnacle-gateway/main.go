@@ -30,6 +30,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/worker"
 	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 	"github.com/binnacle-project/binnacle/internal/storage/fileowner"
+	"github.com/binnacle-project/binnacle/internal/storage/textfile"
 )
 
 // Exit codes.
@@ -212,7 +213,7 @@ func newCheck() *cobra.Command {
 		if *revision {
 			name = "standard input"
 			var text []byte
-			if text, err = io.ReadAll(cmd.InOrStdin()); err == nil {
+			if text, err = textfile.ReadAll(cmd.InOrStdin(), "the standard input", krakendfile.MaxBytes); err == nil {
 				r.Faults, r.Warnings = gateway.CheckRevision(cmd.Context(), text)
 			}
 		} else if lenient {

@@ -10,10 +10,16 @@ import (
 
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/binnacle-project/binnacle/internal/schema/yamlsize"
+	"github.com/binnacle-project/binnacle/internal/storage/textfile"
 )
 
 // decodeSettings decodes the file of --config. Each scalar is the text that the file has, or nil if it is blank.
 func decodeSettings(text []byte) (map[string]any, error) {
+	if err := yamlsize.Check(text, textfile.MaxSettingsBytes); err != nil {
+		return nil, err
+	}
 	var root yaml.Node
 	if err := yaml.Unmarshal(text, &root); err != nil {
 		return nil, err

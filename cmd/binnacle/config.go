@@ -22,6 +22,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/report/findings"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/storage/textfile"
 )
 
 func newConfig(conn *connection) *cobra.Command {
@@ -429,11 +430,13 @@ func printFields(w io.Writer, fields []api.FieldDiff) {
 	}
 }
 
-func readFile(stdin io.Reader, name string) ([]byte, error) {
+// readFile reads a file or, for "-", the standard input. Nothing that a command takes is larger than a configuration.
+func readFile(stdin io.Reader, name string) (b []byte, err error) {
 	if name == "-" {
-		return io.ReadAll(stdin)
+		b, err = textfile.ReadAll(stdin, "the standard input", krakendfile.MaxBytes)
+	} else {
+		b, err = textfile.ReadFile(name, krakendfile.MaxBytes)
 	}
-	b, err := os.ReadFile(name)
 	if err != nil {
 		return nil, usageError{err}
 	}

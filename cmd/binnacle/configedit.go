@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"net/http"
 	"os"
@@ -93,7 +94,9 @@ func (s *editSession) run() (edited api.Edited, err error) {
 	}
 	s.draft = filepath.Join(dir, path.Base(cmp.Or(s.source, "krakend."+cmp.Or(s.revision.Source, "json"))))
 	defer func() {
-		if text, unread := os.ReadFile(s.draft); (err != nil || s.flags.DryRun) && unread == nil && !bytes.Equal(text, s.base) {
+		text, unread := readFile(nil, s.draft)
+		isEdited := !errors.Is(unread, fs.ErrNotExist) && !bytes.Equal(text, s.base)
+		if isEdited && (err != nil || s.flags.DryRun) {
 			printf(s.cmd.ErrOrStderr(), "your draft is kept in %s\n", s.draft)
 		} else {
 			err = errors.Join(err, os.RemoveAll(dir))
@@ -161,7 +164,7 @@ func (s *editSession) openEditor() error {
 // save sends the draft. It merges the revisions of others into it until it fits.
 func (s *editSession) save() (api.Edited, error) {
 	for {
-		text, err := os.ReadFile(s.draft)
+		text, err := readFile(nil, s.draft)
 		if err != nil {
 			return api.Edited{}, err
 		}

@@ -18,6 +18,7 @@ import (
 	"syscall"
 
 	"github.com/binnacle-project/binnacle/internal/storage/atomicfile"
+	"github.com/binnacle-project/binnacle/internal/storage/textfile"
 )
 
 // Options say which service becomes a node of which cluster.
@@ -121,7 +122,7 @@ func (o *Options) restart(ctx context.Context) error {
 // giveToken puts a copy of the join token where the service's user can read it:
 // systemd gives the folder to that user.
 func (o *Options) giveToken() error {
-	token, err := os.ReadFile(o.TokenFile)
+	token, err := textfile.ReadFile(o.TokenFile, textfile.MaxSettingsBytes)
 	if err != nil {
 		return fmt.Errorf("join token: %w", err)
 	}

@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
+
+	"github.com/binnacle-project/binnacle/internal/storage/textfile"
 )
 
 // unit is a systemd unit with all its drop-ins, as `systemctl cat` prints it.
@@ -54,7 +55,7 @@ func (u unit) environment() ([]string, error) {
 	environ := words(strings.Join(u.values("Environment"), " "))
 	for _, file := range u.values("EnvironmentFile") {
 		file, optional := strings.CutPrefix(file, "-")
-		text, err := os.ReadFile(file)
+		text, err := textfile.ReadFile(file, textfile.MaxSettingsBytes)
 		if err != nil && !optional {
 			return nil, err
 		}

@@ -4,12 +4,12 @@ import (
 	"crypto/tls"
 	"fmt"
 	"log/slog"
-	"os"
 	"time"
 
 	"golang.org/x/time/rate"
 
 	"github.com/binnacle-project/binnacle/internal/auth/certfiles"
+	"github.com/binnacle-project/binnacle/internal/storage/textfile"
 )
 
 // reloadInterval is how often a handshake checks the files for changes.
@@ -19,7 +19,7 @@ const reloadInterval = 10 * time.Second
 // or an error if they do not load. It reloads them when they change. If a reload
 // fails, it warns and keeps the last good pair.
 func Files(certFile, keyFile string, log *slog.Logger) (*tls.Config, error) {
-	p, err := certfiles.Load(certFile, keyFile, os.ReadFile, log)
+	p, err := certfiles.Load(certFile, keyFile, textfile.Read, log)
 	if err != nil {
 		return nil, fmt.Errorf("%s, %s: %w", certFile, keyFile, err)
 	}

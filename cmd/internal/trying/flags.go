@@ -18,6 +18,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/storage/textfile"
 )
 
 // Help is the part of the help that both commands have.
@@ -114,7 +115,7 @@ func (f *Flags) SaveExample(out io.Writer, file string, r api.TryResult) error {
 		_ = encoder.Encode(f.name) // cannot fail
 		example = `{"name":` + strings.TrimSpace(name.String()) + "," + example[1:]
 	}
-	text, err := os.ReadFile(file)
+	text, err := textfile.ReadFile(file, krakendfile.MaxBytes)
 	if err == nil {
 		text, err = krakendfile.AddExample(file, text, r.Endpoint.Path, []byte(example))
 	}

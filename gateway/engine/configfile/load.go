@@ -4,9 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,11 +12,11 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/schema/exactjson"
 	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/storage/textfile"
 )
 
-// maxBytes bounds a file and what is rendered from it; it is far more than any
-// configuration needs.
-const maxBytes = 16 << 20
+// maxBytes bounds a file and what is rendered from it.
+const maxBytes = krakendfile.MaxBytes
 
 // envPrefix begins the variables that override top-level keys.
 const envPrefix = "KRAKEND_"
@@ -106,21 +104,7 @@ func environment(environ []string) map[string]string {
 	return env
 }
 
-func readFile(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	raw, err := io.ReadAll(io.LimitReader(f, maxBytes+1))
-	if err != nil {
-		return nil, err
-	}
-	if len(raw) > maxBytes {
-		return nil, fmt.Errorf("%s is larger than %d MiB", path, maxBytes>>20)
-	}
-	return raw, nil
-}
+func readFile(path string) ([]byte, error) { return textfile.ReadFile(path, maxBytes) }
 
 // scalars are the top-level keys that the environment can override.
 var scalars = strings.Fields(`name port listen_ip version timeout cache_ttl output_encoding max_header_bytes

@@ -18,6 +18,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
+	"github.com/binnacle-project/binnacle/internal/schema/yamlsize"
 	"github.com/binnacle-project/binnacle/internal/storage/textfile"
 )
 
@@ -41,6 +42,9 @@ func readRules(path string) (*ruleFile, error) {
 	text, err := read()
 	if err != nil {
 		return nil, err
+	}
+	if err := yamlsize.Check(text, textfile.MaxSettingsBytes); err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	f := &ruleFile{name: name, groups: new(rulefmt.RuleGroups), parser: parser.NewParser(parser.Options{})}
 	if err := f.addDocument(text); err != nil {

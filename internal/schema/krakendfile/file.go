@@ -56,14 +56,19 @@ const (
 // faults.
 func Read(s *Source, use Use) *File {
 	f := &File{Source: s, Report: Report{source: s}, use: use}
+	// A file beyond the limits of a check may have been serving, so it runs.
+	if use == ToCheck && hasTooManyValues(s.JSON, formJSON) {
+		f.Faults = append(f.Faults, api.Fault{Stage: StageParse, Message: errManyValues.Error()})
+		return f
+	}
 	if err := json.Unmarshal(s.JSON, &f.Document); err != nil || f.Document == nil {
 		f.Document = nil
 		f.Faults = append(f.Faults, s.syntaxFault())
 		return f
 	}
-	if use == ToCheck && nestsDeeper(f.Document, maxNesting) { // A deeper file may have been serving, so it runs.
+	if err := beyondLimits(f.Document); err != nil && use == ToCheck {
 		f.Document = nil
-		f.Faults = append(f.Faults, api.Fault{Stage: StageParse, Message: errTooDeep.Error()})
+		f.Faults = append(f.Faults, api.Fault{Stage: StageParse, Message: err.Error()})
 		return f
 	}
 	f.restoreDigits()

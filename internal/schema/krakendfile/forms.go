@@ -14,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/schema/yamlsize"
 )
 
 // fromYAML converts a document of YAML to at most about limit bytes.
@@ -25,7 +26,7 @@ func fromYAML(text []byte, limit int) ([]byte, *api.Fault) {
 		if err := d.Decode(&root); err != nil {
 			return nil, err
 		}
-		if expandedBytes(&root, limit, map[*yaml.Node]int{}) > limit {
+		if yamlsize.Exceeds(&root, limit) {
 			return nil, errTooLarge
 		}
 		keepDates(&root, false)

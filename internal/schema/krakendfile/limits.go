@@ -2,17 +2,23 @@ package krakendfile
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
+	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 // This file bounds what a small text can cost. Aliases multiply the size of YAML, indentation multiplies that of
 // nested values, and the parser of TOML takes stack for each level.
 
 const (
-	// maxConvertedBytes bounds the JSON that YAML or TOML stands for. No file of JSON may be larger.
-	maxConvertedBytes = 16 << 20
+	// MaxBytes bounds a file, and the JSON that YAML or TOML stands for.
+	MaxBytes = 16 << 20
+	// maxValues bounds the values of a configuration that is checked. Each takes up to 200 bytes while it is decoded.
+	maxValues = 1_000_000
+	// maxEndpoints bounds its endpoints. So many take some seconds and half a gigabyte to check.
+	maxEndpoints = 20_000
 	// maxNesting bounds the levels of a configuration that is checked. An embedded JSON schema has a few dozen.
 	maxNesting = 200
 	// maxDecodedNesting is what encoding/json decodes, so no deeper file has ever started.
@@ -20,24 +26,43 @@ const (
 )
 
 var (
-	errTooLarge = fmt.Errorf("the file stands for more than %d MiB of JSON: use fewer aliases or less nesting", maxConvertedBytes>>20)
+	errTooLarge = fmt.Errorf("the file stands for more than %d MiB of JSON: use fewer aliases or less nesting", MaxBytes>>20)
 	errTooDeep  = fmt.Errorf("the file nests values more than %d levels deep: flatten it", maxNesting)
+
+	errManyValues    = fmt.Errorf("the file has more than %s values: divide it among groups of gateways", words.Exact(maxValues))
+	errManyEndpoints = fmt.Errorf("the file has more than %s endpoints: divide them among groups of gateways", words.Exact(maxEndpoints))
 )
 
-// expandedBytes returns the text that a node of YAML has with its aliases written out, or limit+1 if that is more.
-// known has the results for anchors, so that each node is visited once.
-func expandedBytes(n *yaml.Node, limit int, known map[*yaml.Node]int) int {
-	if n.Kind == yaml.AliasNode {
-		return known[n.Alias] // An anchor precedes its aliases. The decoder refuses one that contains itself.
+// IsTooLarge reports whether an error of NewSource is about the size that a file stands for.
+func IsTooLarge(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.Faults[0].Message == errTooLarge.Error()
+}
+
+// hasTooManyValues counts the characters that can begin a value in a form, so that it needs no valid text.
+func hasTooManyValues(text []byte, form string) bool {
+	marks := []string{",", "[", "{"}
+	if form != formJSON {
+		marks = append(marks, "\n", "- ")
 	}
-	size := len(n.Value) + 1
-	for _, inner := range n.Content {
-		size = min(size+expandedBytes(inner, limit, known), limit+1)
+	count := 0
+	for _, mark := range marks {
+		count += bytes.Count(text, []byte(mark))
 	}
-	if n.Anchor != "" {
-		known[n] = size
+	return count > maxValues
+}
+
+// beyondLimits returns why a decoded document is not checked, or nil.
+func beyondLimits(document map[string]any) error {
+	if nestsDeeper(document, maxNesting) {
+		return errTooDeep
 	}
-	return size
+	for key, value := range document {
+		if list, _ := value.([]any); len(list) > maxEndpoints && strings.EqualFold(key, "endpoints") {
+			return errManyEndpoints
+		}
+	}
+	return nil
 }
 
 // indentedBytes estimates the size of a decoded value as indented JSON.

@@ -45,10 +45,13 @@ func TestACheckBoundsSizeAndNesting(t *testing.T) {
 		"far deeper JSON":             {`{"version": 3, "@a": ` + nested(9000) + "}", tooDeep},
 		"deep YAML":                   {"version: 3\n'@a': " + nested(500), tooDeep},
 		"TOML up to the limit":        {toml + `"@a" = ` + nested(maxNesting-1), ""},
-		"deep arrays of TOML":         {toml + "a = " + nested(3_000_000), tooDeep},
-		"deep tables of TOML":         {toml + "a = " + strings.Repeat("{a=", 1_000_000), tooDeep},
+		"deep arrays of TOML":         {toml + "a = " + nested(500_000), tooDeep},
+		"deep tables of TOML":         {toml + "a = " + strings.Repeat("{a=", 500_000), tooDeep},
 		"a long dotted key":           {toml + "[" + strings.Repeat("a.", 1_000_000) + "a]", tooDeep},
-		"depth after strings":         {toml + `a = ["\"", '\', """ " """, ''' ' ''', ` + nested(1_000_000) + "]", tooDeep},
+		"depth after strings":         {toml + `a = ["\"", '\', """ " """, ''' ' ''', ` + nested(500_000) + "]", tooDeep},
+		"many values of YAML":         {"version: 3\n'@a':\n" + strings.Repeat("- 1\n", maxValues), "1,000,000 values"},
+		"many values of JSON":         {`{"version": 3, "@a": [` + strings.Repeat("1,", maxValues) + "1]}", "1,000,000 values"},
+		"many endpoints":              {`{"version": 3, "Endpoints": [` + strings.Repeat("{},", maxEndpoints) + "{}]}", "20,000 endpoints"},
 		"brackets that are text":      {toml + "# " + nested(20_000) + "\n" + `"@a" = "\"` + nested(20_000) + `"` + "\n'@b' = '''\n" + nested(20_000) + "'''", ""},
 	} {
 		got := refusalOf(c.text)
@@ -62,6 +65,7 @@ func TestAFileBeyondTheLimitsOfACheckStarts(t *testing.T) {
 	for name, text := range map[string]string{
 		"aliases": withAliases(strings.Repeat("x", 250_000), 70),
 		"JSON":    `{"version": 3, "@a": ` + nested(9000) + "}",
+		"values":  `{"version": 3, "@a": "` + strings.Repeat(",", maxValues) + `"}`,
 		"TOML":    "version = 3\n\"@a\" = " + nested(1000),
 	} {
 		s, err := NewSourceToRun("", []byte(text))

@@ -30,14 +30,16 @@ type Source struct {
 // NewSource decodes text. The extension of name selects the format, or else the text
 // itself does. An error is an *Error. Broken JSON is reported later, by Read.
 func NewSource(name string, text []byte) (*Source, error) {
-	return newSource(name, text, maxConvertedBytes)
+	return newSource(name, text, MaxBytes)
 }
 
 // NewSourceToRun is NewSource for a gateway's own file, which may have been serving before its converted size had a limit.
 func NewSourceToRun(name string, text []byte) (*Source, error) {
-	const unlimited = math.MaxInt / 4 // Sums of such sizes do not overflow.
 	return newSource(name, text, unlimited)
 }
+
+// unlimited is a limit of bytes whose sums do not overflow.
+const unlimited = math.MaxInt / 4
 
 func newSource(name string, text []byte, limit int) (*Source, error) {
 	text, f := toUTF8(text)
@@ -45,7 +47,12 @@ func newSource(name string, text []byte, limit int) (*Source, error) {
 		return nil, &Error{Faults: []api.Fault{*f}}
 	}
 	s := &Source{JSON: text}
-	switch form(name, text) {
+	written := form(name, text)
+	isConverted := written != formJSON // Read counts the values of JSON.
+	if isConverted && limit != unlimited && hasTooManyValues(text, written) {
+		return nil, &Error{Faults: []api.Fault{{Stage: StageParse, Message: errManyValues.Error()}}}
+	}
+	switch written {
 	case formYAML:
 		s.JSON, f = fromYAML(text, limit)
 		s.places = sync.OnceValue(func() places { return yamlPlaces(text) })

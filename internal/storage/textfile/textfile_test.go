@@ -36,3 +36,15 @@ func FuzzDecode(f *testing.F) {
 		}
 	})
 }
+
+func TestReadAllStopsAtItsLimit(t *testing.T) {
+	const limit = 1 << 20
+	if b, err := ReadAll(strings.NewReader(strings.Repeat("x", limit)), "a", limit); len(b) != limit || err != nil {
+		t.Errorf("at the limit: got %d bytes, %v; want all", len(b), err)
+	}
+	large := strings.NewReader(strings.Repeat("x", 3*limit))
+	_, err := ReadAll(large, "a", limit)
+	if err == nil || !strings.Contains(err.Error(), "a is larger than 1 MiB") || large.Len() < limit {
+		t.Errorf("beyond it: got %v with %d bytes left; want a refusal before the end", err, large.Len())
+	}
+}
