@@ -10,6 +10,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/storage/textfile"
 )
 
 // Flexible is KrakenD's flexible configuration: a file that is a Go template,
@@ -32,7 +33,10 @@ type Flexible struct {
 }
 
 // errTooLarge ends a template that renders without end.
-var errTooLarge = fmt.Errorf("the rendered configuration exceeds %d MiB", maxBytes>>20)
+var errTooLarge = fmt.Errorf("the rendered configuration exceeds %d MiB: check its loops", maxBytes>>20)
+
+// maxFolderBytes bounds the files that are read from a folder of settings or templates.
+const maxFolderBytes = 64 << 20
 
 // Render returns what file renders to, and what it has read: the file, the
 // settings, the templates, and those partials and variables that were asked for.
@@ -61,7 +65,7 @@ func (f Flexible) Render(file string) ([]byte, api.Sources, error) {
 		s.Env[name] = value
 		return value, nil
 	}
-	out, err := render(s, functions(include, env))
+	out, err := render(s, functions(include, env), renderLimits)
 	if err != nil {
 		return nil, s, fmt.Errorf("flexible configuration: %w", err)
 	}
@@ -93,6 +97,7 @@ func readFolder(files map[string]string, dir, prefix, suffix string) error {
 	if err != nil {
 		return err
 	}
+	size := 0
 	for _, e := range entries {
 		if e.IsDir() || !strings.HasSuffix(e.Name(), suffix) {
 			continue
@@ -100,6 +105,10 @@ func readFolder(files map[string]string, dir, prefix, suffix string) error {
 		raw, err := readFile(filepath.Join(dir, e.Name()))
 		if err != nil {
 			return err
+		}
+		size += len(raw)
+		if size > maxFolderBytes {
+			return fmt.Errorf("the %s files in %s have more than %d MiB: check that it is the right folder", suffix, dir, maxFolderBytes>>20)
 		}
 		files[prefix+e.Name()] = decoded(raw)
 	}
@@ -116,14 +125,12 @@ func (f Flexible) include(name string) (string, error) {
 		return "", err
 	}
 	defer root.Close()
-	st, err := root.Stat(name)
+	file, err := root.Open(name)
 	if err != nil {
 		return "", err
 	}
-	if st.Size() > maxBytes {
-		return "", errTooLarge
-	}
-	raw, err := root.ReadFile(name)
+	defer file.Close()
+	raw, err := textfile.ReadAll(file, name, maxBytes)
 	return decoded(raw), err
 }
 

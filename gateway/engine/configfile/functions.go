@@ -35,6 +35,7 @@ func functions(include, env func(name string) (string, error)) template.FuncMap 
 	m["include"] = include
 	m["marshal"] = func(v any) (string, error) { b, err := json.Marshal(v); return string(b), err }
 	m["keys"], m["values"] = sortedKeys, sortedValues
+	m["html"], m["js"] = template.HTMLEscaper, template.JSEscaper // Go's own, which limits.bound must see.
 	boundLoops(m)
 	printDigitsInFunctions(m)
 	return m

@@ -193,12 +193,20 @@ func FuzzConversion(f *testing.F) {
 		f.Add(filepath.Ext(name), []byte(content))
 	}
 	f.Add(".yaml", []byte("a: &a [*a]"))
+	f.Add(".yaml", []byte("a: &a [x, x]\nb: &b [*a, *a, *a]\nc: &c {<<: {x: *b}, y: *b}\nd: [*c, *c]"))
+	f.Add(".toml", []byte("a = [[[{b.c = [[1]]}]]]"))
 	f.Add(".toml", []byte("a.b = 1\n[a]\nb = 2"))
 	f.Fuzz(func(t *testing.T, ext string, raw []byte) {
 		if ext != ".yaml" && ext != ".toml" {
 			return
 		}
-		s, err := krakendfile.NewSource("f"+ext, raw)
+		// Aliases may multiply a text up to the limit. The fuzzer fails an input that takes ten seconds.
+		const most = 32 * maxBytes
+		var s *krakendfile.Source
+		var err error
+		if n := allocatedBy(func() { s, err = krakendfile.NewSource("f"+ext, raw) }); n > most {
+			t.Fatalf("NewSource(%q) has allocated %d MiB", raw, n>>20)
+		}
 		if err != nil {
 			return // refusing is fine
 		}

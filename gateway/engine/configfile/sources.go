@@ -16,8 +16,8 @@ import (
 )
 
 // RenderSources renders a flexible configuration from its sources alone. It reads
-// no file and no environment variable of this machine. A template can loop and
-// allocate without end, so the caller must bound the process.
+// no file and no environment variable of this machine. The limits of a rendering
+// catch slips, so a caller with a stranger's template must also bound the process.
 func RenderSources(s api.Sources) ([]byte, *api.Fault) {
 	include := func(name string) (string, error) {
 		if text, ok := s.Files[partialName(name)]; ok {
@@ -31,7 +31,7 @@ func RenderSources(s api.Sources) ([]byte, *api.Fault) {
 		}
 		return "", fmt.Errorf("the variable %q is not among the stored sources: a push stores only the variables that were read", name)
 	}
-	out, err := render(s, functions(include, env))
+	out, err := render(s, functions(include, env), renderLimits)
 	if err != nil {
 		return nil, faultOf(s, err)
 	}
@@ -48,7 +48,8 @@ type settingsError struct {
 
 func (e *settingsError) Error() string { return fmt.Sprintf("%s: %v", e.file, e.err) }
 
-func render(s api.Sources, funcs template.FuncMap) ([]byte, error) {
+func render(s api.Sources, funcs template.FuncMap, within limits) ([]byte, error) {
+	within.bound(funcs)
 	t := template.New("config").Funcs(funcs)
 	_, err := t.New(s.Main).Parse(s.Files[s.Main])
 	errs, vars := []error{err}, map[string]any{}
@@ -70,6 +71,7 @@ func render(s api.Sources, funcs template.FuncMap) ([]byte, error) {
 	}
 	for _, defined := range t.Templates() {
 		printDigitsInActions(defined.Root)
+		askBudget(defined.Root)
 	}
 	var out bounded
 	if err := t.ExecuteTemplate(&out, s.Main, vars); err != nil {

@@ -52,7 +52,7 @@ func renderMarked(s api.Sources, variable string) string {
 	values[variable] += marker
 	include := func(name string) (string, error) { return s.Files[partialName(name)], nil }
 	env := func(name string) (string, error) { return values[name], nil }
-	text, _ := render(s, functions(include, env))
+	text, _ := render(s, functions(include, env), renderLimits)
 	return string(text)
 }
 
