@@ -47,6 +47,16 @@ func (o Options) maxSamples(memory int64) int {
 	return int(min(int64(o.QueryMaxSamples), max(fit, fewestSamples)))
 }
 
+// querySlots is --query-concurrency, or less where so many queries with the fewest samples could take more than a
+// third of the memory limit. Two remain, so that no caller can keep the others waiting.
+func (o Options) querySlots(memory int64) int {
+	if memory <= 0 {
+		return o.QueryConcurrency
+	}
+	fit := memory / 3 / sampleBytes / int64(max(o.maxSamples(memory), 1))
+	return int(min(int64(o.QueryConcurrency), max(fit, 2)))
+}
+
 // traceCache returns the size of the trace store's read cache: its default, or less under a small memory limit.
 func traceCache(memory int64) int64 { return min(max(memory/64, 4<<20), 64<<20) }
 

@@ -33,7 +33,7 @@ func (m *Manager) openTelemetry(ctx context.Context) error {
 			Retention: max(o.MetricsRetention, minMetricsRetention), Discard: o.MetricsRetention == 0,
 			History: o.trafficHistory(), Histograms: o.MetricsHistograms, MaxBytes: o.MetricsMaxBytes,
 			MaxSeries: o.maxSeries(memory), MaxSeriesPerInstance: o.MetricsMaxSeriesPerNode, MemoryShort: o.memoryShort,
-			Query: tsmetrics.QueryLimits{MaxSamples: o.maxSamples(memory), Timeout: o.QueryTimeout, Concurrency: o.QueryConcurrency},
+			Query: tsmetrics.QueryLimits{MaxSamples: o.maxSamples(memory), Timeout: o.QueryTimeout, Concurrency: o.querySlots(memory)},
 			Rules: m.ruleGroups, Aged: m.date.Aged,
 		},
 		TraceStore: traces.Options{

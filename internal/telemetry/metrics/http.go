@@ -13,6 +13,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/internal/httpstatus"
 	"github.com/binnacle-project/binnacle/internal/telemetry/metrics/promapi"
+	"github.com/binnacle-project/binnacle/internal/telemetry/querylimit"
 )
 
 // servedRoutes lists the supported calls of the Prometheus HTTP API, below the prefix.
@@ -37,6 +38,9 @@ var servedRoutes = []string{
 // maxForm bounds the body of a POST: queries are long at times, but not so.
 const maxForm = 1 << 20
 
+// answerWithin is the least time that a client has to read an answer.
+const answerWithin = time.Minute
+
 // Handler serves the Prometheus HTTP API below prefix, such as "/prometheus/api/v1".
 // The caller authorizes requests. All clients share the limits of Options.Query
 // fairly; see WithCaller.
@@ -44,7 +48,7 @@ func (s *Store) Handler(prefix string) http.Handler {
 	prefix = "/" + strings.Trim(prefix, "/")
 	v := s.view()
 	api := promapi.Handler(prefix, promapi.Options{
-		Engine: v.Engine, Parser: s.parser, Lookback: lookback, Queryable: v.Queryable, Exemplars: v.Exemplars,
+		Engine: querylimit.NewTurns(v.Engine, s.opts.Query.MaxSamples), Parser: s.parser, Lookback: lookback, Queryable: v.Queryable, Exemplars: v.Exemplars,
 		DB: s.db, Registry: s.reg, Started: s.started, Retention: s.opts.Retention, Rules: s.opts.Rules, Log: s.log,
 	})
 	h := &handler{s: s, prefix: prefix + "/", api: api, places: newQuerySlots(s.opts.Query.Concurrency, s.opts.Query.Timeout)}
@@ -99,6 +103,10 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// The wait does not count against the query, which would otherwise fail after it has got its turn.
 	ctx, cancel := context.WithTimeout(r.Context(), h.s.opts.Query.Timeout)
 	defer cancel()
+
+	// A client that does not read its answer must not keep its slot and its turn. Not every writer has a deadline.
+	controller := http.NewResponseController(w)
+	_ = controller.SetWriteDeadline(time.Now().Add(h.s.opts.Query.Timeout + answerWithin))
 
 	if call == "metadata" {
 		h.metadata(w, r)

@@ -35,6 +35,11 @@ func TestAQueryBeyondTheLimitsIsRefused(t *testing.T) {
 		{query: strings.Repeat("-", 100_000) + "up", refusal: "500 operators"},
 		{query: "up" + strings.Repeat("[1m:]", 50_000), refusal: "500 operators"},
 		{query: `up{a="` + strings.Repeat("(+", 1000) + `"}`},
+		{query: `up{a=~"(?:` + strings.Repeat("x", 99) + `){1000}"}`},
+		{query: `up{a=~"` + strings.Repeat(`/users/\\{id\\}|`, 10_000) + `"}`},
+		{query: `up{a=~"(?:` + strings.Repeat("[ab]x", 1500) + `){1000}"}`, refusal: "100,000 parts"},
+		{query: "up{a=~`" + strings.Repeat(`\pL`, 100_000) + "`}", refusal: "100,000 parts"},
+		{query: `label_replace(up, "a", "b", "c", "(?:` + strings.Repeat("x", 1500) + `){1000}")`, refusal: "100,000 parts"},
 	} {
 		path, form := "query", url.Values{"query": {c.query}}
 		if c.days > 0 {
@@ -50,5 +55,9 @@ func TestAQueryBeyondTheLimitsIsRefused(t *testing.T) {
 		if status, body := call(t, http.MethodPost, address+path, form); status != want || !strings.Contains(body, c.refusal) {
 			t.Errorf("%.60s over %d days: got %d, %.200s; want %d with %q", c.query, c.days, status, body, want, c.refusal)
 		}
+	}
+	selector := url.Values{"match[]": {"up", `{a=~"(?:` + strings.Repeat("x", 1500) + `){1000}"}`}}
+	if status, body := call(t, http.MethodPost, address+"series", selector); status != http.StatusBadRequest || !strings.Contains(body, "100,000 parts") {
+		t.Errorf("series with a large pattern: got %d, %.200s; want a refusal", status, body)
 	}
 }

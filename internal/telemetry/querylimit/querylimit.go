@@ -1,4 +1,4 @@
-// Package querylimit refuses a PromQL query that is too large, before it is evaluated.
+// Package querylimit refuses a PromQL query that is too large, before it is evaluated, and lets large ones take turns.
 //
 // Prometheus's engine bounds the samples of a query and its time. But it allocates memory for each step of a
 // subquery before it has read a sample, and its parser needs time that grows with the square of the nesting.
@@ -8,12 +8,15 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/util/strutil"
 
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
@@ -28,10 +31,12 @@ type Limits struct {
 	Steps int
 	// Nesting bounds the depth of its parentheses. Operators bounds their number, because a chain of them nests too.
 	Nesting, Operators int
+	// PatternParts bounds what counted repetitions and classes add to the length of all its patterns.
+	PatternParts int
 }
 
 // Max has the limits of all queries.
-var Max = Limits{Steps: 1_000_000, Nesting: 100, Operators: 500}
+var Max = Limits{Steps: 1_000_000, Nesting: 100, Operators: 500, PatternParts: 100_000}
 
 // Check returns an error if a query is invalid, or exceeds l at one moment. defaultStep is as DefaultStep.
 func (l Limits) Check(text string, defaultStep time.Duration) error {
@@ -61,9 +66,16 @@ func (p limitedParser) ParseExpr(text string) (parser.Expr, error) {
 	return p.Parser.ParseExpr(text)
 }
 
+func (p limitedParser) ParseMetricSelectors(texts []string) ([][]*labels.Matcher, error) {
+	if err := p.limits.checkText(strings.Join(texts, " ")); err != nil {
+		return nil, err
+	}
+	return p.Parser.ParseMetricSelectors(texts)
+}
+
 // checkText reads a query as far as it is well formed. The parser reads no further.
 func (l Limits) checkText(text string) error {
-	var depth, operators int
+	var depth, operators, parts int
 	var item parser.Item
 	inMatchers := false
 	for lexer := parser.Lex(text); item.Typ != parser.EOF && item.Typ != parser.ERROR; {
@@ -77,6 +89,12 @@ func (l Limits) checkText(text string) error {
 			inMatchers = item.Typ == parser.LEFT_BRACE
 		case item.Typ.IsOperator() && !inMatchers, item.Typ == parser.COLON: // A colon makes a subquery.
 			operators++
+		case item.Typ == parser.STRING && strings.ContainsAny(item.Val, `{\`): // Functions take patterns too.
+			pattern, _ := strutil.Unquote(item.Val) // The parser reports the fault.
+			parts += max(patternParts(pattern, l.PatternParts+len(pattern))-len(pattern), 0)
+		}
+		if parts > l.PatternParts {
+			return fmt.Errorf("the patterns of the query have more than %s parts with their repetitions written out: use * or + in place of a count", words.Exact(l.PatternParts))
 		}
 		if depth > l.Nesting {
 			return fmt.Errorf("the query nests parentheses more than %d deep: simplify it", l.Nesting)
@@ -90,13 +108,25 @@ func (l Limits) checkText(text string) error {
 
 // checkSteps counts the steps of a statement whose durations are resolved.
 func (l Limits) checkSteps(s *parser.EvalStmt, defaultStep time.Duration) error {
+	steps, finest := stepsOf(s, defaultStep)
+	if steps <= float64(l.Steps) {
+		return nil
+	}
+	which := "the query"
+	if finest != nil {
+		which = fmt.Sprintf("the query with the subquery [%s:%s]", model.Duration(finest.Range), model.Duration(cmp.Or(finest.Step, defaultStep)))
+	}
+	return fmt.Errorf("%s has more than %s steps: choose a longer step or a shorter range", which, words.Exact(l.Steps))
+}
+
+// stepsOf returns the steps of a statement and all its subqueries, and the subquery with the most, if it has one.
+func stepsOf(s *parser.EvalStmt, defaultStep time.Duration) (steps float64, finest *parser.SubqueryExpr) {
 	// Lengths are in seconds, so that no sum overflows.
 	length := s.End.Sub(s.Start).Seconds()
-	steps := 1.0
+	steps = 1
 	if s.Interval > 0 {
 		steps += length / s.Interval.Seconds()
 	}
-	var finest *parser.SubqueryExpr
 	var most float64
 	parser.Inspect(s.Expr, func(n parser.Node, above []parser.Node) error {
 		sub, ok := n.(*parser.SubqueryExpr)
@@ -117,14 +147,7 @@ func (l Limits) checkSteps(s *parser.EvalStmt, defaultStep time.Duration) error 
 		}
 		return nil
 	})
-	if steps <= float64(l.Steps) {
-		return nil
-	}
-	which := "the query"
-	if finest != nil {
-		which = fmt.Sprintf("the query with the subquery [%s:%s]", model.Duration(finest.Range), model.Duration(cmp.Or(finest.Step, defaultStep)))
-	}
-	return fmt.Errorf("%s has more than %s steps: choose a longer step or a shorter range", which, words.Exact(l.Steps))
+	return steps, finest
 }
 
 // An Engine refuses a query beyond the steps of Max, and leaves the others to an engine that has a parser of NewParser.
