@@ -61,7 +61,7 @@ func blamedPorts(incidents []api.Incident, host binnacle.BackendID) (addresses [
 
 // namesCallee leaves names, hosts and ports to literal values, because a pattern could fit them by chance.
 func (m *matcher) namesCallee(names *backendnames.Directory, c callee) bool {
-	if m.positive.Matches(string(c.counted)) {
+	if m.names(string(c.counted)) {
 		return true
 	}
 	if !m.isLiteral() || c.counted == "" {

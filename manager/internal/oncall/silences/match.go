@@ -2,10 +2,10 @@ package silences
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/common/model"
@@ -35,19 +35,11 @@ func (s *silence) compileMatchers() error {
 		if !ok || !model.LegacyValidation.IsValidLabelName(m.Name) || len(m.Name)+len(m.Value) > maxText {
 			return fmt.Errorf("matcher %d: want the name of a label, one of =, !=, =~ and !~, and a value, in at most %d bytes", i+1, maxText)
 		}
-		compiled, err := labels.NewMatcher(matchType, m.Name, m.Value)
-		positive := compiled
-		if err == nil && m.Op[0] == '!' {
-			positive, err = compiled.Inverse()
-		}
+		names, err := namerOf(m.Value, strings.HasSuffix(m.Op, "~"))
 		if err != nil {
 			return fmt.Errorf("matcher %d: %w", i+1, err)
 		}
-		s.matchers = append(s.matchers, &matcher{compiled, positive, aspects[m.Name], s.Routes[m.Value]})
-	}
-	if s.fitsAnyLabels() && !slices.ContainsFunc(s.matchers, (*matcher).isOfService) {
-		return errors.New("the matchers also match every alert that lacks their labels: name a service or an environment, " +
-			"or add alertname=~.+ to include the manager's own alerts")
+		s.matchers = append(s.matchers, &matcher{m.Name, m.Value, matchType, names, aspects[m.Name], s.Routes[m.Value]})
 	}
 	return nil
 }
@@ -101,7 +93,7 @@ func (s *Store) matcherFits(one *silence, m *matcher, sub *subject) bool {
 	case m.aspect == "" && m.Name == labelBackend:
 		return s.fitsBackends(m, sub)
 	case m.aspect == "":
-		return fitsAll(m, s.label(sub, m.Name), m.positive.Matches)
+		return fitsAll(m, s.label(sub, m.Name), m.names)
 	case hasLabel: // It comes from a team's own rule.
 		return m.Matches(label)
 	case m.isOfService() && len(sub.groups) > 0:
@@ -140,5 +132,5 @@ func (s *Store) fittedBefore(m *matcher, sub *subject) bool {
 	if values == nil {
 		values = []string{sub.alert.Labels[m.Name]}
 	}
-	return fitsAll(m, values, m.positive.Matches)
+	return fitsAll(m, values, m.names)
 }

@@ -45,18 +45,26 @@ var kindWords = [][]string{
 
 // A matcher is a compiled api.Matcher.
 type matcher struct {
-	*labels.Matcher
-	// positive is the same without its negation.
-	positive *labels.Matcher
+	Name, Value string
+	Type        labels.MatchType
+	// names is Matches without the negation.
+	names func(string) bool
 	// aspect is empty for a plain label.
 	aspect string
 	// routes has the endpoints that served a concrete path when the silence was made.
 	routes []string
 }
 
-func (m *matcher) isNegative() bool { return m.Type != m.positive.Type }
+// Matches reports whether the matcher fits the value of a label.
+func (m *matcher) Matches(value string) bool { return m.names(value) != m.isNegative() }
 
-func (m *matcher) isLiteral() bool { return m.positive.Type == labels.MatchEqual }
+func (m *matcher) isNegative() bool {
+	return m.Type == labels.MatchNotEqual || m.Type == labels.MatchNotRegexp
+}
+
+func (m *matcher) isLiteral() bool {
+	return m.Type == labels.MatchEqual || m.Type == labels.MatchNotEqual
+}
 
 func (m *matcher) isOfService() bool { return m.aspect == labelService || m.aspect == labelEnvironment }
 
@@ -70,7 +78,7 @@ func fitsAll[T any](m *matcher, values []T, names func(T) bool) bool {
 // the route's parameters.
 func (m *matcher) namesEndpoint(e api.IncidentEndpoint) bool {
 	if !m.isLiteral() {
-		return m.positive.Matches(e.Route) || m.positive.Matches(e.Method+" "+e.Route)
+		return m.names(e.Route) || m.names(e.Method+" "+e.Route)
 	}
 	names := func(text string) bool {
 		typed := filter.ParseEndpoint(strings.TrimSpace(text), false)
@@ -93,7 +101,7 @@ func (m *matcher) namesKind(kind api.IncidentKind) bool {
 		if words[0] != string(kind) {
 			return false
 		}
-		return m.positive.Matches(words[0]) || slices.ContainsFunc(words, m.namesWord)
+		return m.names(words[0]) || slices.ContainsFunc(words, m.namesWord)
 	})
 }
 
@@ -110,7 +118,7 @@ func (m *matcher) choiceOf(d services.Directory) services.Choice {
 	}
 	names := []string{m.Value}
 	if !m.isLiteral() {
-		names = slices.DeleteFunc(append([]string{}, known...), func(name string) bool { return !m.positive.Matches(name) })
+		names = slices.DeleteFunc(append([]string{}, known...), func(name string) bool { return !m.names(name) })
 	}
 	set := filter.Set[string]{Only: names}
 	if m.isNegative() {

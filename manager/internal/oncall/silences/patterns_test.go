@@ -2,6 +2,7 @@ package silences
 
 import (
 	"encoding/json"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -27,5 +28,21 @@ func TestOnlyNewPatternsAreBounded(t *testing.T) {
 	var stored silence
 	if err := json.Unmarshal([]byte(`{"matchers": [{"name": "node", "op": "=~", "value": "(?:abc){1000}"}]}`), &stored); err != nil {
 		t.Errorf("a stored silence: got %v; want it to open", err)
+	}
+}
+
+func TestAStoredPatternIsCompiledOnDemand(t *testing.T) {
+	const compiledBytes = 10 << 20 // at least
+	text := `{"matchers": [{"name": "node", "op": "!~", "value": "(?:` + strings.Repeat("[a-z]b", 150) + `){1000}|gw-1"}]}`
+	var before, opened runtime.MemStats
+	var stored silence
+	runtime.ReadMemStats(&before)
+	err := json.Unmarshal([]byte(text), &stored)
+	runtime.ReadMemStats(&opened)
+	if took := opened.TotalAlloc - before.TotalAlloc; err != nil || took > compiledBytes {
+		t.Fatalf("got %v after allocating %d bytes; want it to open without compiling", err, took)
+	}
+	if m := stored.matchers[0]; m.Matches("gw-1") || !m.Matches("gw-10") {
+		t.Error("the negated pattern must fit all but gw-1")
 	}
 }

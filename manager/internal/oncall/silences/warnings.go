@@ -155,17 +155,17 @@ func (c *check) problemOf(m *matcher) string {
 	case labelBackend:
 		return c.problemOfBackend(m)
 	case labelNode:
-		return unlessNamed(c.known.Nodes(), m.positive.Matches, "node", c.known.Nodes())
+		return unlessNamed(c.known.Nodes(), m.names, "node", c.known.Nodes())
 	case "cluster":
-		return unlessNamed([]string{c.o.Cluster}, m.positive.Matches, "cluster", []string{c.o.Cluster})
+		return unlessNamed([]string{c.o.Cluster}, m.names, "cluster", []string{c.o.Cluster})
 	case "severity":
 		severities := texts([]api.Severity{api.Critical, api.Warning, api.Info})
-		if slices.ContainsFunc(severities, m.positive.Matches) {
+		if slices.ContainsFunc(severities, m.names) {
 			return ""
 		}
 		return "Want critical or warning."
 	case "alertname":
-		return unlessNamed(c.ruleNames(), m.positive.Matches, "rule", nearestFirst(m.Value, c.ruleNames()))
+		return unlessNamed(c.ruleNames(), m.names, "rule", nearestFirst(m.Value, c.ruleNames()))
 	}
 	if slices.Contains(otherLabels, m.Name) {
 		return ""
@@ -222,9 +222,9 @@ func (c *check) problemOfGroup(m *matcher) string {
 		groups = slices.DeleteFunc(groups, func(g string) bool { return g == string(binnacle.DefaultGroup) })
 	}
 	switch {
-	case m.isNegative() && slices.ContainsFunc(groups, m.positive.Matches):
+	case m.isNegative() && slices.ContainsFunc(groups, m.names):
 		return ""
-	case slices.ContainsFunc(groups, m.positive.Matches):
+	case slices.ContainsFunc(groups, m.names):
 		var matching []binnacle.Group
 		for _, g := range slices.DeleteFunc(groups, func(g string) bool { return !m.Matches(g) }) {
 			matching = append(matching, binnacle.Group(g))
@@ -290,7 +290,7 @@ func (s *Store) ownRules(yield func(rules.Rule) bool) {
 // isOfOwnRule reports whether a rule of the team gives its alerts a label that a matcher names, or may do so.
 func (s *Store) isOfOwnRule(m *matcher) bool {
 	for _, a := range s.o.Firing() {
-		if value, hasLabel := a.Labels[m.Name]; hasLabel && m.positive.Matches(value) {
+		if value, hasLabel := a.Labels[m.Name]; hasLabel && m.names(value) {
 			return true
 		}
 	}
@@ -301,7 +301,7 @@ func (s *Store) isOfOwnRule(m *matcher) bool {
 		value := r.Labels().Get(m.Name)
 		isTemplate := strings.Contains(value, "{{")
 		isQueried := value == "" && !hasKnownValues && mention.MatchString(r.Query().String())
-		if isTemplate || isQueried || (value != "" && m.positive.Matches(value)) {
+		if isTemplate || isQueried || (value != "" && m.names(value)) {
 			return true
 		}
 	}
