@@ -47,6 +47,8 @@ type Options struct {
 	// Query evaluates PromQL over the fleet's telemetry. While it fails, alerts keep
 	// their state.
 	Query rules.QueryFunc
+	// Round, unless it is nil, returns the context for the queries of one evaluation of a group.
+	Round func(context.Context) context.Context
 	// WriteOwn writes the manager's own metrics as Prometheus text. OwnLabels are
 	// added to each series, as a scrape adds job and instance.
 	WriteOwn  func(io.Writer)
@@ -222,6 +224,9 @@ func (e *Evaluator) evaluate(ctx context.Context, g *rules.Group, _ time.Time) {
 		e.ownTurn.Lock()
 		defer e.ownTurn.Unlock()
 		ctx = context.WithValue(ctx, readsOwn{}, true)
+	}
+	if e.opts.Round != nil {
+		ctx = e.opts.Round(ctx)
 	}
 	at := e.readClock(g)
 	if isOwn {

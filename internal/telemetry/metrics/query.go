@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -11,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/storage"
 
+	"github.com/binnacle-project/binnacle/internal/telemetry/internal/traffic/views"
 	"github.com/binnacle-project/binnacle/internal/telemetry/querylimit"
 )
 
@@ -46,6 +48,12 @@ func (s *Store) Queryable() storage.SampleAndChunkQueryable { return s.queryable
 // sample without labels. The caller owns the result. It is for the manager's own
 // queries: it uses none of Handler's slots, but the engine's limits apply.
 func (s *Store) Query(ctx context.Context, expr string, at time.Time) (promql.Vector, error) {
+	// The engine would read the right side of "and" also if the left one is empty, as that of an alert usually is.
+	if left, ok := s.leftOfAnd(expr); ok {
+		if v, err := s.Query(ctx, left, at); err == nil && len(v) == 0 {
+			return v, nil
+		}
+	}
 	q, err := s.view().Engine.NewInstantQuery(ctx, s.queryable(), nil, expr, at)
 	if err != nil {
 		return nil, fmt.Errorf("query %q: %w", expr, err)
@@ -63,6 +71,22 @@ func (s *Store) Query(ctx context.Context, expr string, at time.Time) (promql.Ve
 	}
 	return nil, fmt.Errorf("query %q returns a %s: want a vector or a scalar", expr, res.Value.Type())
 }
+
+// leftOfAnd returns a if the query is "a and b".
+func (s *Store) leftOfAnd(query string) (string, bool) {
+	if !strings.Contains(query, " and ") {
+		return "", false
+	}
+	expr, err := s.parser.ParseExpr(query)
+	and, ok := expr.(*parser.BinaryExpr)
+	if err != nil || !ok || and.Op != parser.LAND {
+		return "", false
+	}
+	return and.LHS.String(), true
+}
+
+// ForOneMoment returns a context for several queries of the same time, which then share what they read.
+func ForOneMoment(ctx context.Context) context.Context { return views.WithSharedReads(ctx) }
 
 // QueryRange evaluates expr from start to end, both included, every step. The
 // caller owns the result.

@@ -159,6 +159,7 @@ func (s *Service) openNotifier() (err error) {
 func (s *Service) openRules() (err error) {
 	o := s.o.Rules
 	o.Query = s.query
+	o.Round = metrics.ForOneMoment
 	o.Queryable = s.o.Pipeline.Metrics.Queryable()
 	o.OwnLabels = labels.FromStrings(binnacle.LabelJob, binnacle.ServiceManager, binnacle.LabelInstance, s.o.Status.Name)
 	o.Notify = func(firing []api.Alert) { s.Notifier.Update(s.fixed.Lasting(firing)) }

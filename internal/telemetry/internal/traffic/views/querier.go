@@ -29,10 +29,12 @@ type snapshot struct {
 	*rowstore.Reader
 	db         *rowstore.DB
 	dependence *Dependence
+	shared     *sharedViews // may be nil
 }
 
 func (qr *Querier) read(ctx context.Context, f func(snapshot) error) error {
-	return qr.db.Read(ctx, func(r *rowstore.Reader) error { return f(snapshot{r, qr.db, dependenceOf(ctx)}) })
+	shared, _ := ctx.Value(sharedKey{}).(*sharedViews)
+	return qr.db.Read(ctx, func(r *rowstore.Reader) error { return f(snapshot{r, qr.db, dependenceOf(ctx), shared}) })
 }
 
 // Names returns the metrics that the matchers can select.

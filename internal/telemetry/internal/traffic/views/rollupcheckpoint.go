@@ -33,7 +33,7 @@ func (Checkpointer) Checkpoints(db *rowstore.DB, r *rowstore.Reader, at int64) (
 	var value traffic.Accumulator[float64]
 	for name, roll := range rollups {
 		q := viewQuery{name: name, mint: at, maxt: at, buckets: !roll.IsCounter(), values: true, all: true}
-		err := snapshot{r, db, new(Dependence)}.eachView(q, new(math.MaxInt), func(v *view) error {
+		err := snapshot{r, db, new(Dependence), nil}.eachView(q, new(math.MaxInt), func(v *view) error {
 			for _, l := range v.series {
 				c.total(v, l, &value)
 				if value.Count > 0 {

@@ -15,7 +15,7 @@ import (
 func (e *rates) eachSampler(q viewQuery, f func(*sampler, *Rate)) error {
 	var c sampler
 	q.name, q.matchers = e.Name(), e.Matchers
-	return e.eachView(q, &e.room, func(v *view) error {
+	return e.eachSharedView(q, &e.room, func(v *view) error {
 		layout := v.layout()
 		// Sums of floats depend on their order.
 		for _, key := range slices.SortedFunc(maps.Keys(v.series), func(a, b [2]int32) int { return slices.Compare(a[:], b[:]) }) {
