@@ -203,3 +203,16 @@ func TestLogs(t *testing.T) {
 		t.Errorf("got %q; want two records with three ids and no secret", got)
 	}
 }
+
+func FuzzHintsAreFound(f *testing.F) {
+	for _, seed := range []string{"", "J", "yJ", "JyJ", "k", "_k_", "header", "d heade", "dddheader", "a?b"} {
+		f.Add([]byte(seed))
+	}
+	f.Fuzz(func(t *testing.T, text []byte) {
+		for _, h := range hints {
+			if got, want := h.isIn(text), bytes.Contains(text, []byte(h.text)); got != want {
+				t.Errorf("%q in %q: got %t; want %t", h.text, text, got, want)
+			}
+		}
+	})
+}

@@ -79,11 +79,31 @@ func (s *Series) point(p *pass, dp *wire.Point) (hasChanged bool) {
 
 // hints are short parts of what the rules find in a label: a query, a user, a JWT, an issued key, and the name of
 // a header.
-var hints = [][]byte{[]byte("?"), []byte("@"), []byte("="), []byte("yJ"), []byte("k_"), []byte("header")}
+var hints = []hint{{"?", 0}, {"@", 0}, {"=", 0}, {"yJ", 1}, {"k_", 1}, {"header", 3}}
+
+// A hint is searched by its rarest byte, which is at the index rare. Each point is, and most have a dozen of the first.
+type hint struct {
+	text string
+	rare int
+}
+
+func (h hint) isIn(text []byte) bool {
+	for at := h.rare; at < len(text); at++ {
+		distance := bytes.IndexByte(text[at:], h.text[h.rare])
+		if distance < 0 {
+			break
+		}
+		at += distance
+		if rest := text[at-h.rare:]; len(rest) >= len(h.text) && string(rest[:len(h.text)]) == h.text {
+			return true
+		}
+	}
+	return false
+}
 
 // mayHaveSecrets spares most points the reading of their attributes.
 func mayHaveSecrets(attrs wire.PointAttrs) bool {
-	return slices.ContainsFunc(hints, func(hint []byte) bool { return bytes.Contains(attrs, hint) })
+	return slices.ContainsFunc(hints, func(h hint) bool { return h.isIn(attrs) })
 }
 
 // isSuspect is mayHaveSecrets for one attribute or label. Both must be masked alike, or a stored series would not go on.
