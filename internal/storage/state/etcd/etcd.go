@@ -45,9 +45,9 @@ const (
 	memberName = "binnacle"
 
 	// tickMs and electionMs suit managers up to some 50 ms apart, and a single one
-	// elects itself within half a second. Each tick wakes raft: at 10 ms that alone
-	// takes 1.2 % of a core, at 50 ms nothing that can be measured.
-	tickMs     = 50
+	// elects itself within half a second. Each tick wakes the process, which is the greatest cost of an idle
+	// manager. So a tick is as long as etcd allows for that election.
+	tickMs     = electionMs / 5
 	electionMs = 500
 	// quorumWithin is how long a member of a group waits for a quorum at its start.
 	// Then it starts on its own copy.
