@@ -67,25 +67,50 @@ func (w *Writer) commit() error {
 type freshBlocks struct {
 	list []freshBlock
 	last int
+	// places has the index of each block before the last fewBlocks.
+	places map[freshKey]int
+}
+
+// fewBlocks is more than a metric of an export usually has. One that is spread over a day has over a thousand.
+const fewBlocks = 8
+
+type freshKey struct {
+	family family
+	start  int64
 }
 
 type freshBlock struct {
-	family family
-	start  int64
-	rows   []Row
+	freshKey
+	rows []Row
 }
 
 func (f *freshBlocks) add(r *newRow) {
-	start := traffic.StartOf(r.At, traffic.Minute)
-	for range f.list {
-		if b := &f.list[f.last]; b.family == r.family && b.start == start {
-			b.rows = append(b.rows, r.Row)
-			return
-		}
-		f.last = (f.last + 1) % len(f.list)
+	key := freshKey{r.family, traffic.StartOf(r.At, traffic.Minute)}
+	if f.last >= len(f.list) || f.list[f.last].freshKey != key {
+		f.last = f.place(key)
 	}
-	f.last = len(f.list)
-	f.list = slices.Grow(f.list, 1)[:len(f.list)+1]
 	b := &f.list[f.last]
-	*b = freshBlock{r.family, start, append(b.rows[:0], r.Row)}
+	b.rows = append(b.rows, r.Row)
+}
+
+// place returns the index of a block, which it adds if need be.
+func (f *freshBlocks) place(key freshKey) int {
+	for i := len(f.list) - 1; i >= max(len(f.list)-fewBlocks, 0); i-- {
+		if f.list[i].freshKey == key {
+			return i
+		}
+	}
+	if i, isKnown := f.places[key]; isKnown {
+		return i
+	}
+	i := len(f.list)
+	if i >= fewBlocks {
+		if f.places == nil {
+			f.places = map[freshKey]int{}
+		}
+		f.places[f.list[i-fewBlocks].freshKey] = i - fewBlocks
+	}
+	f.list = slices.Grow(f.list, 1)[:i+1]
+	f.list[i] = freshBlock{key, f.list[i].rows[:0]}
+	return i
 }
