@@ -11,7 +11,7 @@ import (
 // LastRequests returns when the endpoints that active lacks had their last request before q.Since.
 // It selects by group, method and route, and knows only what the Store has.
 //
-// It goes back in rounds of ever longer steps, and each time is the start of such a step.
+// One read finds those endpoints. It then goes back in rounds of ever longer steps, and each time is the start of such a step.
 func (r Reader) LastRequests(ctx context.Context, q Query, active Tally) (map[Key]time.Time, error) {
 	const stepsPerRound = 60
 	store, last := r.Store(), map[Key]time.Time{}
@@ -19,17 +19,9 @@ func (r Reader) LastRequests(ctx context.Context, q Query, active Tally) (map[Ke
 		return last, nil
 	}
 	q.By = ByGroup | ByEndpoint
-	groups := map[binnacle.Group]bool{}
-	isIdle := func(k Key) bool { return active.Rows[k] == nil && last[k].IsZero() }
-	lengths := []time.Duration{Step, 5 * time.Minute, time.Hour, 24 * time.Hour}
-	for round, until := 0, q.Since; until.After(store.Created()); round++ {
-		edges := []time.Time{until}
-		for range stepsPerRound {
-			until = until.Add(-1)
-			until = until.Truncate(max(lengths[min(round, len(lengths)-1)], store.Resolution(until)))
-			edges = append(edges, until)
-		}
-		slices.Reverse(edges)
+	// read returns the requests of the endpoints that are wanted in some group.
+	read := func(edges []time.Time, isWanted func(Key) bool) ([]Sum, error) {
+		groups := map[binnacle.Group]bool{}
 		sums, err := store.Sum(ctx, Selection{
 			Signal: Responses, Edges: edges, Endpoints: true,
 			Selects: func(g binnacle.Group, id binnacle.NodeID) bool {
@@ -37,21 +29,46 @@ func (r Reader) LastRequests(ctx context.Context, q Query, active Tally) (map[Ke
 				return groups[g]
 			},
 			Sender: func(k Key, _ bool) (Key, bool) { return Key{Group: k.Group}, true },
-			// The store selects gateways first. Endpoints that are settled in all their groups are not read.
+			// The store selects gateways first. Endpoints that no group wants are not read.
 			Place: func(k Key) (Key, bool) {
 				wanted := false
 				for g, selected := range groups {
-					wanted = wanted || selected && isIdle(Key{Group: g, Method: k.Method, Route: k.Route})
+					wanted = wanted || selected && isWanted(Key{Group: g, Method: k.Method, Route: k.Route})
 				}
 				return Key{Method: k.Method, Route: k.Route}, wanted && k.Route != "" && q.HasEndpoint(k.Method, k.Route)
 			},
 		})
+		return slices.DeleteFunc(sums, func(sum Sum) bool { return sum.N <= 0 || !isWanted(sum.Key) }), err
+	}
+	if !q.Since.After(store.Created()) {
+		return last, nil
+	}
+	const day = 24 * time.Hour
+	earlier, err := read([]time.Time{store.Created().Truncate(day).Add(-day), q.Since}, func(k Key) bool { return active.Rows[k] == nil })
+	if err != nil {
+		return nil, err
+	}
+	unsettled := map[Key]bool{}
+	for _, sum := range earlier {
+		unsettled[sum.Key] = true
+	}
+	lengths := []time.Duration{Step, 5 * time.Minute, time.Hour, day}
+	for round, until := 0, q.Since; len(unsettled) > 0 && until.After(store.Created()); round++ {
+		edges := []time.Time{until}
+		for range stepsPerRound {
+			until = until.Add(-1)
+			until = until.Truncate(max(lengths[min(round, len(lengths)-1)], store.Resolution(until)))
+			edges = append(edges, until)
+		}
+		slices.Reverse(edges)
+		sums, err := read(edges, func(k Key) bool { return unsettled[k] })
 		if err != nil {
 			return nil, err
 		}
 		for _, sum := range slices.Backward(sums) {
-			if sum.N > 0 && isIdle(sum.Key) {
+			if unsettled[sum.Key] {
 				last[sum.Key] = edges[sum.Step]
+				delete(unsettled, sum.Key)
 			}
 		}
 	}
