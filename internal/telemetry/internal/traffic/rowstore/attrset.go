@@ -166,6 +166,8 @@ type attrSets struct {
 	byID       []*AttrSet // has nil for those that have expired
 	byIdentity map[uint64]*AttrSet
 	byName     map[string][]*AttrSet
+	// bySignal has the names that have had a set with a signal.
+	bySignal map[tally.Signal][]string
 	// calls has the backends that each route has called.
 	calls map[call]bool
 	// ofHistory has those that make the krakend.History of each route.
@@ -180,7 +182,10 @@ type call struct {
 var identitySeed = maphash.MakeSeed()
 
 func newAttrSets(next uint32) attrSets {
-	return attrSets{make([]*AttrSet, max(next, heartbeatID+1)), map[uint64]*AttrSet{}, map[string][]*AttrSet{}, map[call]bool{}, map[string][]*AttrSet{}}
+	return attrSets{
+		byID: make([]*AttrSet, max(next, heartbeatID+1)), byIdentity: map[uint64]*AttrSet{}, byName: map[string][]*AttrSet{},
+		bySignal: map[tally.Signal][]string{}, calls: map[call]bool{}, ofHistory: map[string][]*AttrSet{},
+	}
 }
 
 func (all *attrSets) find(s *AttrSet) *AttrSet {
@@ -206,6 +211,9 @@ func (all *attrSets) add(s *AttrSet) {
 	all.byID = put(all.byID, s.id, s)
 	all.byIdentity[maphash.Bytes(identitySeed, s.identity())] = s
 	all.byName[s.Name()] = append(all.byName[s.Name()], s)
+	if s.Signal != tally.NoSignal && !slices.Contains(all.bySignal[s.Signal], s.Name()) {
+		all.bySignal[s.Signal] = append(all.bySignal[s.Signal], s.Name())
+	}
 	if s.Signal <= tally.Calls && s.Key.Backend != "" && s.Key.Route != "" {
 		all.calls[call{s.Key.Backend, s.Key.Route}] = true
 	}

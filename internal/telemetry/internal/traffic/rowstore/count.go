@@ -24,6 +24,7 @@ type Counter[K comparable] struct {
 
 	keys      []K // numbered from 1; 0 stands for what is not selected
 	numbers   map[K]int32
+	last      int32 // the number that Number has returned last
 	ofAttrSet []int32
 	ofSender  map[Slot]int32
 	groups    map[groupKey]*CounterGroup
@@ -103,11 +104,15 @@ func NewCounter[K comparable](r *Reader, from, to int64, g Grouping[K]) *Counter
 
 // Number returns the number of a key, and assigns one if the key is new.
 func (c *Counter[K]) Number(k K) int32 {
-	if c.numbers[k] == 0 {
-		c.numbers[k] = int32(len(c.keys))
+	if c.last != 0 && c.keys[c.last] == k { // Most sets of a sum have the same key, and comparing is cheaper than hashing.
+		return c.last
+	}
+	if c.last = c.numbers[k]; c.last == 0 {
+		c.last = int32(len(c.keys))
+		c.numbers[k] = c.last
 		c.keys = append(c.keys, k)
 	}
-	return c.numbers[k]
+	return c.last
 }
 
 // Key returns the key of a number.

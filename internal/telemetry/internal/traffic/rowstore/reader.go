@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/binnacle-project/binnacle/internal/counts/sparse"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/telemetry/internal/traffic"
 )
 
@@ -21,6 +22,7 @@ type Reader struct {
 	dirty    [numTiers][]int64 // the starts of dirty periods, in order
 	attrSets []*AttrSet
 	names    map[string][]*AttrSet
+	bySignal map[tally.Signal][]string
 	running  int // how many processes have their streams in memory
 	cutovers cutovers
 	merges   merges
@@ -35,7 +37,7 @@ func (db *DB) newReaderLocked(ctx context.Context) (*Reader, error) {
 	r := &Reader{
 		db: db, ctx: ctx, it: it,
 		meta: db.meta, cutovers: db.cutovers, merges: db.merges, saved: db.saved, running: len(db.awake),
-		attrSets: db.attrSets.byID, names: maps.Clone(db.attrSets.byName),
+		attrSets: db.attrSets.byID, names: maps.Clone(db.attrSets.byName), bySignal: maps.Clone(db.attrSets.bySignal),
 	}
 	for p := range db.dirty {
 		r.dirty[p.tier] = append(r.dirty[p.tier], p.start)

@@ -2,7 +2,6 @@ package rowstore
 
 import (
 	"context"
-	"maps"
 	"runtime"
 	"slices"
 	"sync/atomic"
@@ -58,7 +57,7 @@ func (db *DB) sumShards(ctx context.Context, s tally.Selection, first, end int, 
 		left.Add(int64(len(all))) // A read begins again after a repair.
 		all = nil
 		c := NewCounter(r, edges[0], edges[len(edges)-1], Grouping[boundedKey]{
-			Names: slices.Collect(maps.Keys(r.names)), Nodes: s.Nodes, Endpoints: s.Endpoints, Buckets: s.Latency || s.Buckets, Unspread: s.Bounds != nil,
+			Names: r.bySignal[s.Signal], Nodes: s.Nodes, Endpoints: s.Endpoints, Buckets: s.Latency || s.Buckets, Unspread: s.Bounds != nil,
 			Sender: func(from *Sender) bool { return s.Selects(from.Group, from.Node) },
 			SenderKey: func(from *Sender, revision binnacle.Revision) (boundedKey, bool) {
 				k, ok := s.Sender(tally.Key{Group: from.Group, Node: from.Node, Revision: revision}, from.Managed)
