@@ -16,6 +16,9 @@ var jsonToken = regexp.MustCompile(`("(?:[^"\\\n]|\\.)*")(\s*:)?|[{}\[\]]`)
 // and the value of an Authorization header. Its groups are what stays.
 var secretText = regexp.MustCompile(`\$2[abxy]\$\d\d\$[./\w]{53}|(://[^/:@"\s]*:)[^/@"\s]+(@)|("(?:Bearer|Basic) )[\w.~+/=-]{12,}(")`)
 
+// signsOfSecrets has a character of each match of secretText and queryPair. It spares most tokens both patterns.
+const signsOfSecrets = "$@B="
+
 // MaskSecrets replaces the secrets in the text of a configuration, which need not be
 // valid JSON. Different secrets get different replacements, so that a diff still shows a change.
 func MaskSecrets(text string) string {
@@ -30,6 +33,9 @@ func MaskSecrets(text string) string {
 			_ = json.Unmarshal([]byte(strings.TrimSuffix(token, ":")), &path[len(path)-1]) // an invalid key names no block
 		case isSecret(path) && !strings.HasPrefix(token, `"${`): // a reference is no secret
 			return `"` + redacted(token[1:len(token)-1]) + `"`
+		}
+		if !strings.ContainsAny(token, signsOfSecrets) {
+			return token
 		}
 		return secretText.ReplaceAllStringFunc(maskQuery(token), func(secret string) string {
 			if strings.Contains(secret, "${") {
