@@ -112,12 +112,12 @@ func (m *matcher) namesWord(word string) bool {
 
 // choiceOf returns what one matcher of a service or an environment chooses.
 func (m *matcher) choiceOf(d services.Directory) services.Choice {
-	known := d.Services()
-	if m.aspect == labelEnvironment {
-		known = append(d.Environments(), "")
-	}
 	names := []string{m.Value}
 	if !m.isLiteral() {
+		known := d.Services()
+		if m.aspect == labelEnvironment {
+			known = append(d.Environments(), "")
+		}
 		names = slices.DeleteFunc(append([]string{}, known...), func(name string) bool { return !m.names(name) })
 	}
 	set := filter.Set[string]{Only: names}
