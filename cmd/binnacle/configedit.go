@@ -21,6 +21,8 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/storage/textfile"
 )
 
 func newConfigPatch(conn *connection) *cobra.Command {
@@ -94,7 +96,7 @@ func (s *editSession) run() (edited api.Edited, err error) {
 	}
 	s.draft = filepath.Join(dir, path.Base(cmp.Or(s.source, "krakend."+cmp.Or(s.revision.Source, "json"))))
 	defer func() {
-		text, unread := readFile(nil, s.draft)
+		text, unread := textfile.ReadFile(s.draft, krakendfile.MaxBytes)
 		isEdited := !errors.Is(unread, fs.ErrNotExist) && !bytes.Equal(text, s.base)
 		if isEdited && (err != nil || s.flags.DryRun) {
 			printf(s.cmd.ErrOrStderr(), "your draft is kept in %s\n", s.draft)
