@@ -233,6 +233,11 @@ BENCH_ARGS ?=
 bench-dashboards: binaries bench-peers ## Paced stock gateways and three viewers of their dashboard, beside Prometheus and VictoriaMetrics.
 	$(GO) run ./bench dashboards -all-rows $(BENCH_ARGS)
 
+.PHONY: bench-interfaces
+bench-interfaces: binaries ## CPU and memory of each reading route, view and command on files, for a team and for ten times as much; needs Chromium.
+	cd e2e/stockgateway && $(GO) build -o ../../$(BIN)/ .
+	$(GO) run ./bench interfaces $(BENCH_ARGS)
+
 .PHONY: bench-stock-traces
 bench-stock-traces: binaries ## CPU, memory and disk for stock gateways that trace each request.
 	cd e2e/stockgateway && $(GO) build -o ../../$(BIN)/ .

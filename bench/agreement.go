@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -92,9 +93,21 @@ func (c chart) trimBeginning(other chart) {
 // difference says how another chart differs from c, or returns "" if they agree. Lines that tie for a place among
 // the highest may be different ones. So it compares the points that both have by line, and all points by rank.
 func (c chart) difference(other chart) string {
-	c = maps.Clone(c) // It is compared with each peer.
+	byLine, byRank := c.deviations(other)
+	if byLine.points == 0 {
+		return fmt.Sprintf("its %d lines have no point in common with our %d", len(other), len(c))
+	}
+	for _, d := range []deviation{byRank, byLine} {
+		if d.apart > tolerance*d.ours {
+			return fmt.Sprintf("its values differ by %.1f %%, and add up to %.2f of ours", 100*d.apart/d.ours, d.theirs/d.ours)
+		}
+	}
+	return ""
+}
+
+func (c chart) deviations(other chart) (byLine, byRank deviation) {
+	c, other = maps.Clone(c), maps.Clone(other) // Each is compared with several.
 	c.trimBeginning(other)
-	var byLine, byRank deviation
 	for name, line := range c {
 		for at, ours := range line {
 			if theirs, ok := other[name][at]; ok {
@@ -111,15 +124,7 @@ func (c chart) difference(other chart) string {
 	for _, value := range theirs {
 		byRank.add(0, value)
 	}
-	if byLine.points == 0 {
-		return fmt.Sprintf("its %d lines have no point in common with our %d", len(other), len(c))
-	}
-	for _, d := range []deviation{byRank, byLine} {
-		if d.apart > tolerance*d.ours {
-			return fmt.Sprintf("its values differ by %.1f %%, and add up to %.2f of ours", 100*d.apart/d.ours, d.theirs/d.ours)
-		}
-	}
-	return ""
+	return byLine, byRank
 }
 
 // A deviation has the sums of pairs of values, and of their distances.
@@ -159,8 +164,8 @@ func (c chart) ranked() map[place]float64 {
 }
 
 // printAgreement compares the answers of the server with the given name with ours. It reports whether some
-// have data, and all agree.
-func printAgreement(name string, requests []panelRequest, ours, theirs []chart) bool {
+// have data, and all agree. Unless sent is nil, it holds those that differ against that.
+func printAgreement(ctx context.Context, name string, requests []panelRequest, ours, theirs []chart, sent *ledger) bool {
 	compared, equal := 0, 0
 	for i, r := range requests {
 		isEvent := strings.Contains(r.form.Get("query"), "binnacle_event_") // No peer gets the manager's events.
@@ -170,6 +175,9 @@ func printAgreement(name string, requests []panelRequest, ours, theirs []chart) 
 		compared++
 		if difference := ours[i].difference(theirs[i]); difference != "" {
 			fmt.Printf("%s, query %d (%s): %s\n", name, i+1, r.title, difference)
+			if sent != nil {
+				fmt.Println(" ", sent.judge(ctx, r, ours[i], theirs[i]))
+			}
 			continue
 		}
 		equal++

@@ -106,7 +106,7 @@ func playStock(ctx context.Context, o options, servers []*server, spans ptrace.T
 	if err != nil || o.view.dashboards == "" {
 		return err
 	}
-	return viewAll(ctx, o, servers, ingest)
+	return viewAll(ctx, o, servers, ingest, f.sent)
 }
 
 // awaitSettled waits until the servers have done the periodic work for the history, which no real one gets at
@@ -171,16 +171,20 @@ type stockFleet struct {
 	turn     int
 	next     time.Time
 	refusals []atomic.Int64 // by server
+	sent     *ledger        // nil unless a peer gets the exports
 }
 
 func newStockFleet(o options, servers []*server) *stockFleet {
 	// No gateway's timer knows of the manager's steps.
 	const offStep = 1234 * time.Millisecond
 	f := &stockFleet{servers: servers, rate: o.stock.rate, refusals: make([]atomic.Int64, len(servers))}
+	if slices.ContainsFunc(servers, func(s *server) bool { return !s.ours }) {
+		f.sent = newLedger()
+	}
 	f.next = time.Now().Add(-o.stock.history).Truncate(stockInterval).Add(offStep)
 	for n := range o.nodes {
 		start := f.next.Add(stockInterval*time.Duration(n)/time.Duration(o.nodes) - stockInterval)
-		f.gateways = append(f.gateways, newStockGateway(n, o.stock.endpoints, start))
+		f.gateways = append(f.gateways, newGatewayOf(stockService, n, 0, o.stock.endpoints, start))
 	}
 	return f
 }
@@ -194,6 +198,9 @@ func (f *stockFleet) exportNext(ctx context.Context) error {
 	body, err := f.gateways[n].export(f.next, f.rate)
 	if err != nil {
 		return err
+	}
+	if f.sent != nil {
+		f.sent.note(f.gateways[n], f.next)
 	}
 	for i := range f.servers {
 		i = (i + f.turn) % len(f.servers) // A later server finds the processor awake.

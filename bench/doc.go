@@ -19,6 +19,9 @@
 //	bench distant  the rate at which a backlog reaches an engine 100 ms away
 //	bench query    range queries over an hour of what senders sent
 //	bench rollups  the dashboards' queries over an hour of 1,000 nodes
+//	bench interfaces
+//	               CPU time and memory of each reading route, view and command on files,
+//	               for a small team and for one with ten times as much
 //
 // It builds nothing itself. `make bench-ingest` builds Binnacle, and the peers from
 // the separate module bench/peers. It uses only public protocols; benchmarks of

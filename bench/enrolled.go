@@ -141,7 +141,7 @@ func compareNodeAnswers(ctx context.Context, servers []*server, at time.Time) er
 			return fmt.Errorf("%s: %s", s.name, counts.firstFailure)
 		case i == 0:
 			ours = charts
-		case !printAgreement(s.name, requests, ours, charts):
+		case !printAgreement(ctx, s.name, requests, ours, charts, nil):
 			return errors.New("the servers' answers differ, so their costs cannot be compared")
 		}
 	}

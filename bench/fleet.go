@@ -102,7 +102,7 @@ func playFleet(ctx context.Context, o options) error {
 		return nil
 	}
 	o.view.length = 0 // The nodes have stopped, so a refresh would find nothing new.
-	return viewAll(ctx, o, servers, make([]float64, len(servers)))
+	return viewAll(ctx, o, servers, make([]float64, len(servers)), nil)
 }
 
 // play is the run of one manager.

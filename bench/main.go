@@ -42,6 +42,7 @@ type options struct {
 	view  viewOptions
 
 	overload overloadOptions
+	team     teamOptions
 }
 
 func main() {
@@ -54,11 +55,11 @@ func main() {
 }
 
 func run(ctx context.Context, args []string) (err error) {
-	verbs := map[string]func(context.Context, options) error{"dashboards": dashboards, "ingest": ingest, "churn": churn, "enrolled": enrolled, "fleet": playFleet, "overload": overload, "traces": traces, "group": group, "spans": groupSpans, "distant": distant, "query": query, "rollups": rollups, "floor-server": floorServer}
+	verbs := map[string]func(context.Context, options) error{"dashboards": dashboards, "ingest": ingest, "churn": churn, "enrolled": enrolled, "fleet": playFleet, "overload": overload, "traces": traces, "group": group, "spans": groupSpans, "distant": distant, "query": query, "rollups": rollups, "interfaces": interfaces, "floor-server": floorServer, "play-past": playPast}
 	if len(args) == 0 || verbs[args[0]] == nil {
-		return fmt.Errorf("want one of dashboards, ingest, churn, enrolled, fleet, overload, traces, group, spans, distant, query or rollups")
+		return fmt.Errorf("want one of dashboards, ingest, churn, enrolled, fleet, overload, traces, group, spans, distant, query, rollups or interfaces")
 	}
-	o := options{nodes: 100, rounds: 40, settle: 6 * time.Second, length: 2 * time.Minute}
+	o := options{nodes: 100, rounds: 40, reps: 6, settle: 6 * time.Second, length: 2 * time.Minute}
 	f := flag.NewFlagSet("bench "+args[0], flag.ContinueOnError)
 	switch args[0] {
 	case "churn":
@@ -78,6 +79,9 @@ func run(ctx context.Context, args []string) (err error) {
 		o.nodes = 60
 		o.length = 4 * time.Minute
 		o.overload.declare(f)
+	case "interfaces", "play-past":
+		o.reps = 3
+		o.team.declare(f)
 	case "dashboards":
 		o.nodes, o.length, o.settle = 20, 5*time.Minute, time.Minute
 		o.stock.declare(f)
@@ -95,7 +99,7 @@ func run(ctx context.Context, args []string) (err error) {
 	f.IntVar(&o.nodes, "nodes", o.nodes, "nodes of the fleet")
 	f.IntVar(&o.conns, "conns", 4, "connections to each server")
 	f.IntVar(&o.rounds, "rounds", o.rounds, "exports of the fleet in one turn of a server")
-	f.IntVar(&o.reps, "reps", 6, "turns of each server")
+	f.IntVar(&o.reps, "reps", o.reps, "turns of each server")
 	f.DurationVar(&o.settle, "settle", o.settle, "how long a server may work on after a turn on that turn's account; the warm-up of enrolled; a round of settling of dashboards")
 	f.StringVar(&o.profiles, "profiles", "", "directory for a CPU profile of each manager for the time of -for (dashboards, ingest, churn, enrolled)")
 	f.DurationVar(&o.pace, "interval", 15*time.Second, "export interval of group")

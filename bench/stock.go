@@ -38,8 +38,11 @@ const (
 	readLayer
 )
 
-// A stockRequest is what the metrics observe of one request.
-type stockRequest struct{ seconds, bytes float64 }
+// A stockRequest is what the metrics observe of some equal requests.
+type stockRequest struct {
+	seconds, bytes float64
+	count          uint64
+}
 
 func duration(r stockRequest) float64 { return r.seconds }
 func bodySize(r stockRequest) float64 { return r.bytes }
@@ -47,13 +50,19 @@ func moment(r stockRequest) float64   { return r.seconds / 1000 }
 func one(stockRequest) float64        { return 1 }
 func zero(stockRequest) float64       { return 0 }
 
-// stockMetrics are those that each endpoint has. One without bounds is a counter.
-var stockMetrics = [...]struct {
+// A stockMetric without bounds is a counter.
+type stockMetric struct {
 	name, unit string
 	layer      layer
 	bounds     []float64
 	observe    func(stockRequest) float64
-}{
+}
+
+// countingMetrics are those that count the requests and calls of each layer.
+var countingMetrics = []string{"http.server.duration", "krakend.proxy.duration", "krakend.backend.duration", "http.client.duration"}
+
+// stockMetrics are those that each endpoint has.
+var stockMetrics = []stockMetric{
 	{"http.server.duration", "", serverLayer, stockSeconds, duration},
 	{"http.server.response.size", "", serverLayer, stockBytes, bodySize},
 	{"krakend.proxy.duration", "", proxyLayer, stockSeconds, duration},
@@ -73,10 +82,13 @@ var stockMetrics = [...]struct {
 
 // A stockGateway serves requests whose endpoints have a long tail. Its values depend only on its number.
 type stockGateway struct {
-	metrics   pmetric.Metrics
-	rng       *rand.Rand
-	start     pcommon.Timestamp
-	endpoints int
+	service, instance string
+	kinds             []stockMetric
+	metrics           pmetric.Metrics
+	rng               *rand.Rand
+	start             pcommon.Timestamp
+	// Its endpoints have the numbers from first on.
+	first, endpoints int
 	// observers has a function for each metric of an endpoint and status.
 	observers map[[2]int][]func(stockRequest)
 }
@@ -88,16 +100,21 @@ func endpointAt(random float64, endpoints int) int {
 	return int(math.Pow(float64(endpoints+1), random)) - 1
 }
 
-func newStockGateway(n, endpoints int, start time.Time) *stockGateway {
+func routeOf(endpoint int) string { return fmt.Sprintf("/v1/things-%d/:id", endpoint) }
+
+// newGatewayOf returns gateway number n, which sends the given metrics or else all.
+func newGatewayOf(service string, n, first, endpoints int, start time.Time, only ...string) *stockGateway {
 	g := &stockGateway{
+		service: service, instance: stockInstance(n), first: first, endpoints: endpoints,
 		metrics: pmetric.NewMetrics(), rng: rand.New(rand.NewPCG(uint64(n), 3)), start: pcommon.NewTimestampFromTime(start),
-		endpoints: endpoints, observers: map[[2]int][]func(stockRequest){},
+		observers: map[[2]int][]func(stockRequest){},
 	}
+	g.kinds = slices.DeleteFunc(slices.Clone(stockMetrics), func(m stockMetric) bool { return only != nil && !slices.Contains(only, m.name) })
 	resource := g.metrics.ResourceMetrics().AppendEmpty()
-	put(resource.Resource().Attributes(), "service.name", stockService, "service.instance.id", stockInstance(n))
+	put(resource.Resource().Attributes(), "service.name", g.service, "service.instance.id", g.instance)
 	scope := resource.ScopeMetrics().AppendEmpty()
 	scope.Scope().SetName("io.krakend.krakend-otel")
-	for _, of := range stockMetrics {
+	for _, of := range g.kinds {
 		m := scope.Metrics().AppendEmpty()
 		m.SetName(of.name)
 		m.SetUnit(of.unit)
@@ -109,17 +126,17 @@ func newStockGateway(n, endpoints int, start time.Time) *stockGateway {
 		m.Sum().SetIsMonotonic(true)
 	}
 	for endpoint := range endpoints {
-		g.serve(endpoint, 200)
+		g.serve(first+endpoint, 200, 1)
 	}
 	return g
 }
 
-func (g *stockGateway) serve(endpoint, status int) {
+func (g *stockGateway) serve(endpoint, status int, count uint64) {
 	key := [2]int{endpoint, status}
 	if g.observers[key] == nil {
 		g.observers[key] = g.addPoints(endpoint, status)
 	}
-	r := stockRequest{seconds: 0.011 * float64(1+endpoint%12) * math.Exp(g.rng.NormFloat64()/2), bytes: float64(300 + 170*(endpoint%40))}
+	r := stockRequest{seconds: 0.011 * float64(1+endpoint%12) * math.Exp(g.rng.NormFloat64()/2), bytes: float64(300 + 170*(endpoint%40)), count: count}
 	for _, observe := range g.observers[key] {
 		observe(r)
 	}
@@ -128,14 +145,14 @@ func (g *stockGateway) serve(endpoint, status int) {
 // addPoints adds a point to each metric, and returns the functions that count a request in them.
 func (g *stockGateway) addPoints(endpoint, status int) (observers []func(stockRequest)) {
 	list := g.metrics.ResourceMetrics().At(0).ScopeMetrics().At(0).Metrics()
-	for i, of := range stockMetrics {
+	for i, of := range g.kinds {
 		switch {
 		case of.layer == readLayer && status != 200: // The body of an error is not read.
 		case of.bounds == nil:
 			p := list.At(i).Sum().DataPoints().AppendEmpty()
 			p.SetStartTimestamp(g.start)
 			of.layer.describe(p.Attributes(), endpoint, status)
-			observers = append(observers, func(r stockRequest) { p.SetDoubleValue(p.DoubleValue() + of.observe(r)) })
+			observers = append(observers, func(r stockRequest) { p.SetDoubleValue(p.DoubleValue() + of.observe(r)*float64(r.count)) })
 		default:
 			p := list.At(i).Histogram().DataPoints().AppendEmpty()
 			p.SetStartTimestamp(g.start)
@@ -145,9 +162,9 @@ func (g *stockGateway) addPoints(endpoint, status int) (observers []func(stockRe
 			observers = append(observers, func(r stockRequest) {
 				v := of.observe(r)
 				bucket, _ := slices.BinarySearch(of.bounds, v)
-				p.BucketCounts().SetAt(bucket, p.BucketCounts().At(bucket)+1)
-				p.SetCount(p.Count() + 1)
-				p.SetSum(p.Sum() + v)
+				p.BucketCounts().SetAt(bucket, p.BucketCounts().At(bucket)+r.count)
+				p.SetCount(p.Count() + r.count)
+				p.SetSum(p.Sum() + v*float64(r.count))
 			})
 		}
 	}
@@ -155,7 +172,7 @@ func (g *stockGateway) addPoints(endpoint, status int) (observers []func(stockRe
 }
 
 func (l layer) describe(attrs pcommon.Map, endpoint, status int) {
-	route := fmt.Sprintf("/v1/things-%d/:id", endpoint)
+	route := routeOf(endpoint)
 	put(attrs, "http.request.method", "GET", "http.route", route)
 	if l >= backendLayer {
 		put(attrs, "http.route", fmt.Sprintf("/things-%d/{{.Id}}", endpoint), "krakend.endpoint.route", route)
@@ -180,8 +197,13 @@ func (g *stockGateway) export(at time.Time, perSecond float64) ([]byte, error) {
 		if g.rng.Float64() < failingShare {
 			status = 500
 		}
-		g.serve(endpointAt(g.rng.Float64(), g.endpoints), status)
+		g.serve(g.first+endpointAt(g.rng.Float64(), g.endpoints), status, 1)
 	}
+	return new(pmetric.ProtoMarshaler).MarshalMetrics(g.stamped(at))
+}
+
+// stamped returns its metrics as of a time.
+func (g *stockGateway) stamped(at time.Time) pmetric.Metrics {
 	stamp := pcommon.NewTimestampFromTime(at)
 	for m := range metricsOf(g.metrics) {
 		if m.Type() == pmetric.MetricTypeSum {
@@ -194,5 +216,5 @@ func (g *stockGateway) export(at time.Time, perSecond float64) ([]byte, error) {
 			p.SetTimestamp(stamp)
 		}
 	}
-	return new(pmetric.ProtoMarshaler).MarshalMetrics(g.metrics)
+	return g.metrics
 }

@@ -217,8 +217,8 @@ func (s *server) cpuDuring(f func()) (used, took time.Duration, _ error) {
 }
 
 // viewAll shows each dashboard of the options on each server in turn, and prints what that has cost. idle
-// has the share of a core that each server uses without viewers.
-func viewAll(ctx context.Context, o options, servers []*server, idle []float64) error {
+// has the share of a core that each server uses without viewers. sent may be nil.
+func viewAll(ctx context.Context, o options, servers []*server, idle []float64, sent *ledger) error {
 	t := newTable("dashboard", "server", "opening, CPU s", "ratio", "queries, failed, empty", "left open, cores", "queries, failed, empty", "peak MiB")
 	for name := range strings.SplitSeq(o.view.dashboards, ",") {
 		var ours *viewing
@@ -238,7 +238,7 @@ func viewAll(ctx context.Context, o options, servers []*server, idle []float64) 
 			}
 			ours = cmp.Or(ours, v)
 			if i > 0 && s.bin == "" && servers[0].bin == "" {
-				printAgreement(s.name, v.requests, ours.charts, v.charts)
+				printAgreement(ctx, s.name, v.requests, ours.charts, v.charts, sent)
 			}
 			_, peak := s.memory()
 			t.row(name, s.name, fmt.Sprintf("%.2f", v.opening.Seconds()), fmt.Sprintf("%.2f", ours.opening.Seconds()/v.opening.Seconds()), v.opened.String(),
