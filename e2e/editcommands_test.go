@@ -100,9 +100,10 @@ func TestEditCommands(t *testing.T) {
 	c.shell(0, `"name": "live", "timeout": "4s"`, `EDITOR="sed -i.old s/3s/4s/" binnacle config edit --group flex settings/service.json; binnacle config pull --group flex`)
 	c.shell(0, "variables: STAGE", `binnacle config pull --group flex --sources out; cmp krakend.tmpl out/krakend.tmpl; test ! -e out/partials/unused`)
 
-	runaways := map[string]string{`{{ env "PATH" }}`: "cannot be rendered"}
+	runaways := map[string]string{`{{ env "PATH" }}`: "cannot be rendered", `{{ indent 4000000000 "x" }}`: "cannot be rendered"}
 	if runtime.GOOS == "linux" { // other systems have no hard bound of memory
-		runaways[`{{ indent 4000000000 "x" }}`] = "the rendering (ran out of memory|ended with)" // by the manager's watch or the kernel's limit
+		// The limits of a rendering are checked between its actions, so only the process bounds this one.
+		runaways[`{{ repeat 99999 "xxxxxxxx"`+strings.Repeat(" | b64enc", 40)+` }}`] = "the rendering (ran out of memory|ended with)" // by the manager's watch or the kernel's limit
 	}
 	for text, want := range runaways {
 		_, err := c.client.PutSources(t.Context(), "flex", api.Sources{Main: "k", Files: map[string]string{"k": text}}, api.EditOptions{IfMatch: "*"})
