@@ -137,6 +137,8 @@ type DB struct {
 
 	hidden, maxHidden, maxHiddenEach int // numbers of streams
 	deletedExemplars                 uint64
+
+	seenEndpoints seenEndpoints // has its own lock
 }
 
 var errUnavailable = errors.New("the store of traffic is closed, or waits for a repair")
