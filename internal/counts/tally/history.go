@@ -13,9 +13,9 @@ const LongAbsence = 2 * time.Minute
 // History is a Store that also tells when gateways have exported, and what has changed. See rowstore.DB.
 type History interface {
 	Store
-	// Coverage returns the times of a range for which some gateway of a group has exported. The ends of the
+	// Coverage returns the times of a range for which some gateway of each group has exported. The ends of the
 	// range must be those of stored steps.
-	Coverage(ctx context.Context, g binnacle.Group, since, until time.Time) (Coverage, error)
+	Coverage(ctx context.Context, groups []binnacle.Group, since, until time.Time) (map[binnacle.Group]Coverage, error)
 	// Absences returns the parts of a range that belong to times in which no manager stored
 	// counts, in order. Later exports can have made up for them.
 	Absences(since, until time.Time) [][2]time.Time

@@ -27,6 +27,8 @@ type Store interface {
 	// signals. Both read only memory, and may repeat keys.
 	SeenSenders() iter.Seq[Key]
 	SeenKeys(...Signal) iter.Seq[Key]
+	// SeenEndpoints returns the groups and endpoints of all requests, in no order.
+	SeenEndpoints(context.Context) ([]Key, error)
 	Created() time.Time
 	// Damage returns when it was last repaired, and the earliest time of which a repair has lost counts. Both are
 	// zero if none has.

@@ -102,6 +102,8 @@ type reading struct {
 	named, incomplete map[endpoint]bool
 	groups, ofNodes   map[binnacle.Group]bool
 	needsBuckets      bool
+	// onlyFailures leaves out the requests that have no reason, and the endpoints that no subject names.
+	onlyFailures bool
 }
 
 // Read returns the counts of each subject in each step between two edges. The edges must be those of stored steps.
@@ -121,6 +123,21 @@ func Read(ctx context.Context, store tally.Store, subjects []Subject, edges []ti
 		}
 	}
 	return all, nil
+}
+
+// Bad counts the requests that spend a budget.
+type Bad struct{ Failed, Slow uint64 }
+
+// ReadBad is Read for the bad requests of one step. Without a latency, it reads a fraction of the rows.
+func ReadBad(ctx context.Context, store tally.Store, subject Subject, since, until time.Time) (Bad, error) {
+	r := newReading(store, []Subject{subject})
+	r.onlyFailures = subject.Latency == 0
+	cells, err := r.cells(ctx, []time.Time{since, until})
+	if err != nil {
+		return Bad{}, err
+	}
+	counts := r.judge(cells, 1)[0][0].counts()
+	return Bad{counts.Failed, counts.Slow}, nil
 }
 
 func newReading(store tally.Store, subjects []Subject) *reading {
@@ -163,7 +180,7 @@ func (r *reading) placeOf(k tally.Key) (tally.Key, bool) {
 
 func (r *reading) cells(ctx context.Context, edges []time.Time) (map[place]*cell, error) {
 	selection := tally.Selection{
-		Signal: tally.ExplainedResponses, Edges: edges, Endpoints: true, Place: r.placeOf,
+		Signal: tally.ExplainedResponses, Edges: edges, Endpoints: !r.onlyFailures || len(r.named) > 0, Place: r.placeOf,
 		Selects: func(g binnacle.Group, _ binnacle.NodeID) bool { return r.groups[g] },
 		Sender: func(k tally.Key, isNode bool) (tally.Key, bool) {
 			r.ofNodes[k.Group] = r.ofNodes[k.Group] || isNode
@@ -178,9 +195,11 @@ func (r *reading) cells(ctx context.Context, edges []time.Time) (map[place]*cell
 	selection.Signal = tally.Responses
 	selection.Bounds = bounds
 	selection.Buckets = r.needsBuckets
-	responses, err := r.store.Sum(ctx, selection)
-	if err != nil {
-		return nil, err
+	var responses []tally.Sum
+	if !r.onlyFailures {
+		if responses, err = r.store.Sum(ctx, selection); err != nil {
+			return nil, err
+		}
 	}
 
 	cells := make(map[place]*cell, len(responses))

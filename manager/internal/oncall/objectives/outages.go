@@ -86,7 +86,7 @@ func (s *Service) countHarm(ctx context.Context, subject verdicts.Subject, e *ou
 	if e.Kind == api.IncidentNoTraffic {
 		return h, nil
 	}
-	var stored verdicts.Counts
+	var stored verdicts.Bad
 	hasDetail := true
 	for _, at := range placesOf(e, subject) {
 		for _, span := range within.Within(e.Spans.Hull().Widened(2 * tally.Step)) {
@@ -94,7 +94,8 @@ func (s *Service) countHarm(ctx context.Context, subject verdicts.Subject, e *ou
 			if err != nil {
 				return h, err
 			}
-			stored.Add(counts)
+			stored.Failed += counts.Failed
+			stored.Slow += counts.Slow
 			hasDetail = hasDetail && resolution == tally.Step
 		}
 	}

@@ -68,7 +68,11 @@ func (s *Service) periodOfSettings(ctx context.Context, all []setting, episodes 
 		return nil, err
 	}
 	all = slices.DeleteFunc(all, func(set setting) bool { return !r.hasBegun(set.Group) })
-	edges := r.hours()
+	// Steps add up unless a latency or planned harm is judged in each, so the store can read its coarsest ones.
+	edges := []time.Time{r.since, r.until}
+	if slices.ContainsFunc(all, func(set setting) bool { return set.Latency > 0 || set.WithoutPlanned }) {
+		edges = r.hours()
+	}
 	judged, err := r.judge(ctx, subjectsOf(all), edges)
 	for i := range judged {
 		if err := s.withOutages(ctx, &judged[i], all[i], episodes.at(all[i].id()), edges); err != nil {

@@ -118,18 +118,25 @@ func (h inheritedHistory) SeenSenders() iter.Seq[tally.Key] {
 	}
 }
 
-func (h inheritedHistory) Coverage(ctx context.Context, g binnacle.Group, since, until time.Time) (all tally.Coverage, _ error) {
+func (h inheritedHistory) Coverage(ctx context.Context, groups []binnacle.Group, since, until time.Time) (map[binnacle.Group]tally.Coverage, error) {
+	var withFormer []binnacle.Group
+	for _, g := range groups {
+		withFormer = append(append(withFormer, h.formerOf(g)...), g)
+	}
+	own, err := h.History.Coverage(ctx, withFormer, since, until)
+	all := map[binnacle.Group]tally.Coverage{}
+	for _, g := range groups {
+		all[g] = jointCoverage(own, append(h.formerOf(g), g))
+	}
+	return all, err
+}
+
+// jointCoverage returns the times in which any of some groups has exported.
+func jointCoverage(of map[binnacle.Group]tally.Coverage, groups []binnacle.Group) (all tally.Coverage) {
 	var spans [][2]time.Time
-	for _, one := range append(h.formerOf(g), g) {
-		if h.History.FirstExport(func(own binnacle.Group, _ binnacle.NodeID) bool { return own == one }).IsZero() {
-			continue
-		}
-		coverage, err := h.History.Coverage(ctx, one, since, until)
-		if err != nil {
-			return all, err
-		}
-		spans = append(spans, coverage.Spans...)
-		all.IsEstimate = all.IsEstimate || coverage.IsEstimate
+	for _, g := range groups {
+		spans = append(spans, of[g].Spans...)
+		all.IsEstimate = all.IsEstimate || of[g].IsEstimate
 	}
 	slices.SortFunc(spans, func(a, b [2]time.Time) int { return a[0].Compare(b[0]) })
 	for _, span := range spans {
@@ -139,5 +146,5 @@ func (h inheritedHistory) Coverage(ctx context.Context, g binnacle.Group, since,
 			all.Spans = append(all.Spans, span)
 		}
 	}
-	return all, nil
+	return all
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -126,7 +127,15 @@ type reports struct {
 }
 
 func (r storedRange) reports(ctx context.Context, g binnacle.Group) (reports, error) {
-	coverage, err := r.store.Coverage(ctx, g, timerange.Later(r.since, r.align(r.store.Since().Add(-day))), r.until)
+	all, err := r.coverage(ctx, []binnacle.Group{g})
+	return r.reportsOf(g, all[g]), err
+}
+
+func (r storedRange) coverage(ctx context.Context, groups []binnacle.Group) (map[binnacle.Group]tally.Coverage, error) {
+	return r.store.Coverage(ctx, groups, timerange.Later(r.since, r.align(r.store.Since().Add(-day))), r.until)
+}
+
+func (r storedRange) reportsOf(g binnacle.Group, coverage tally.Coverage) reports {
 	all := reports{isEstimate: coverage.IsEstimate, first: r.firstExport(g)}
 	for _, span := range coverage.Spans {
 		all.spans = append(all.spans, consumers.Span{From: span[0], To: span[1]})
@@ -135,7 +144,7 @@ func (r storedRange) reports(ctx context.Context, g binnacle.Group) (reports, er
 	if len(all.spans) > 0 && all.spans[0].From.Sub(all.first) <= tally.FirstExportSlack {
 		all.spans[0].From = timerange.Earlier(all.spans[0].From, all.first)
 	}
-	return all, err
+	return all
 }
 
 // A delivery has the newest export of a group, and the age from which that says nothing about the present.
@@ -193,17 +202,20 @@ type judged struct {
 // judge reads the steps between edges, which must begin and end with those of the range.
 func (r storedRange) judge(ctx context.Context, subjects []verdicts.Subject, edges []time.Time) ([]judged, error) {
 	// What is missing is asked first, so that the counts lack no more than it says.
-	ofGroup := map[binnacle.Group]judged{}
 	latest := deliveriesOf(r.store)
+	periods := map[binnacle.Group]api.Period{}
 	for _, s := range subjects {
-		if _, isKnown := ofGroup[s.Group]; isKnown {
-			continue
+		if _, isKnown := periods[s.Group]; !isKnown {
+			periods[s.Group] = r.gaps(s.Group)
 		}
-		j, err := r.judgeGroup(ctx, s.Group, latest.of(s.Group))
-		if err != nil {
-			return nil, err
-		}
-		ofGroup[s.Group] = j
+	}
+	coverage, err := r.coverage(ctx, slices.Collect(maps.Keys(periods)))
+	if err != nil {
+		return nil, err
+	}
+	ofGroup := map[binnacle.Group]judged{}
+	for g, period := range periods {
+		ofGroup[g] = r.judgeGroup(g, period, r.reportsOf(g, coverage[g]), latest.of(g))
 	}
 	steps, err := verdicts.Read(ctx, r.store, subjects, edges)
 	if err != nil {
@@ -230,11 +242,8 @@ func (r storedRange) judge(ctx context.Context, subjects []verdicts.Subject, edg
 	return all, nil
 }
 
-func (r storedRange) judgeGroup(ctx context.Context, g binnacle.Group, latest delivery) (j judged, err error) {
-	j.period = r.gaps(g)
-	if j.reports, err = r.reports(ctx, g); err != nil {
-		return j, err
-	}
+func (r storedRange) judgeGroup(g binnacle.Group, period api.Period, exported reports, latest delivery) judged {
+	j := judged{period: period, reports: exported}
 	// Only a range that has just ended can still get an export.
 	patience := consumers.Silence
 	isRecent := time.Since(r.until) <= latest.patience
@@ -249,7 +258,7 @@ func (r storedRange) judgeGroup(ctx context.Context, g binnacle.Group, latest de
 	kept := r.store.Since()
 	hasExpired := kept.After(r.store.Created()) && r.since.Before(kept) && !j.reports.first.After(kept)
 	j.period.Final = j.period.Final && !isRecent && !hasExpired && j.period.IncompleteSince.IsZero()
-	return j, nil
+	return j
 }
 
 func (j judged) budget(set setting) api.PeriodBudget {
@@ -268,11 +277,11 @@ func (j judged) budget(set setting) api.PeriodBudget {
 // badBetween counts the bad requests of the stored steps that overlap a range.
 func (s *Service) badBetween(ctx context.Context, subject verdicts.Subject, since, until time.Time) (uint64, error) {
 	counts, _, err := s.countsBetween(ctx, subject, since, until)
-	return counts.Bad(), err
+	return counts.Failed + counts.Slow, err
 }
 
-// countsBetween returns the verdicts of the stored steps that overlap a range, and the length of the first of those.
-func (s *Service) countsBetween(ctx context.Context, subject verdicts.Subject, since, until time.Time) (c verdicts.Counts, resolution time.Duration, _ error) {
+// countsBetween returns the bad requests of the stored steps that overlap a range, and the length of the first of those.
+func (s *Service) countsBetween(ctx context.Context, subject verdicts.Subject, since, until time.Time) (c verdicts.Bad, resolution time.Duration, _ error) {
 	if !since.Before(until) {
 		return c, tally.Step, nil
 	}
@@ -283,9 +292,6 @@ func (s *Service) countsBetween(ctx context.Context, subject verdicts.Subject, s
 	if r.until.Before(until) {
 		r.until = r.until.Add(r.store.Resolution(r.until))
 	}
-	steps, err := verdicts.Read(ctx, r.store, []verdicts.Subject{subject}, []time.Time{r.since, r.until})
-	if err != nil {
-		return c, 0, err
-	}
-	return steps[0][0], r.store.Resolution(r.since), nil
+	c, err = verdicts.ReadBad(ctx, r.store, subject, r.since, r.until)
+	return c, r.store.Resolution(r.since), err
 }

@@ -22,52 +22,35 @@ const shortestSilence = 3 * traffic.Step
 var _ tally.History = (*DB)(nil)
 
 // Coverage implements tally.History.
-func (db *DB) Coverage(ctx context.Context, g binnacle.Group, since, until time.Time) (result tally.Coverage, _ error) {
+func (db *DB) Coverage(ctx context.Context, groups []binnacle.Group, since, until time.Time) (map[binnacle.Group]tally.Coverage, error) {
 	from, to := since.UnixMilli(), until.UnixMilli()
+	all := map[binnacle.Group]tally.Coverage{}
 	err := db.Read(ctx, func(r *Reader) error {
-		s := newSurvey(r, g, from, to)
-		if len(s.counters) == 0 {
+		beats := newHeartbeats(r, groups, from, to)
+		if len(beats.counters) == 0 {
 			return nil
 		}
-		err := s.cover(traffic.Day, from, to)
-		result = tally.Coverage{Spans: joinSpans(s.spans, from, to), IsEstimate: s.isEstimate}
-		return err
+		for _, g := range groups {
+			s := &survey{Reader: r, group: g, heartbeats: beats, intervals: map[uint32]int64{}}
+			if err := s.cover(traffic.Day, from, to); err != nil {
+				return err
+			}
+			all[g] = tally.Coverage{Spans: joinSpans(s.spans, from, to), IsEstimate: s.isEstimate}
+		}
+		return nil
 	})
-	return result, err
+	return all, err
 }
 
 // A survey collects the spans of one group.
 type survey struct {
 	*Reader
-	// counters has one for each metric that can be part of every export.
-	counters []*Counter[bool]
+	group      binnacle.Group
+	heartbeats *heartbeats
 	// intervals has the time between the exports of each process, as the nearest filled period has shown it.
 	intervals  map[uint32]int64
 	spans      [][2]int64
 	isEstimate bool
-}
-
-// beats are the heartbeats of one process in a period.
-type beats struct{ count, newest int64 }
-
-func newSurvey(r *Reader, g binnacle.Group, from, to int64) *survey {
-	s := &survey{Reader: r, intervals: map[uint32]int64{}}
-	countsRequests := func(a *AttrSet) bool { return a.Signal == tally.Responses || a.Signal == tally.AllResponses }
-	for name, attrSets := range r.names {
-		if name != tally.EveryExport && !slices.ContainsFunc(attrSets, countsRequests) {
-			continue
-		}
-		c := NewCounter(r, from, to+increases.MaxInterval, Grouping[bool]{
-			Names: []string{name}, Nodes: true,
-			Sender:     func(from *Sender) bool { return from.Group == g && from.Node != "" },
-			SenderKey:  func(*Sender, binnacle.Revision) (bool, bool) { return true, true },
-			AttrSetKey: func(*AttrSet) (bool, bool) { return true, true },
-		})
-		if len(c.selections) > 0 {
-			s.counters = append(s.counters, c)
-		}
-	}
-	return s
 }
 
 // intervalOf returns the time between two exports of a process, in whole seconds.
@@ -89,29 +72,6 @@ func wholeSeconds(ms int64) int64 {
 	return max(traffic.Floor(ms+traffic.Second/2, traffic.Second), traffic.Second)
 }
 
-// count returns the heartbeats of (from, to] by process.
-func (s *survey) count(from, to int64) (map[uint32]beats, error) {
-	all := map[uint32]beats{}
-	for _, c := range s.counters {
-		ofMetric := map[uint32]beats{}
-		err := c.EachRow(from, to, func(_ int32, r *Row) {
-			if r.IsHeartbeat() {
-				b := ofMetric[r.process]
-				ofMetric[r.process] = beats{b.count + int64(r.Count), max(b.newest, r.At)}
-			}
-		})
-		if err != nil {
-			return nil, err
-		}
-		for id, b := range ofMetric {
-			if b.count > all[id].count {
-				all[id] = b
-			}
-		}
-	}
-	return all, nil
-}
-
 // cover adds the spans of (from, to], which it divides into periods of a length.
 func (s *survey) cover(length, from, to int64) (err error) {
 	edges := []int64{from}
@@ -121,7 +81,7 @@ func (s *survey) cover(length, from, to int64) (err error) {
 	edges = append(edges, to)
 	periods := make([]map[uint32]beats, len(edges)-1)
 	for i := range periods {
-		if periods[i], err = s.count(edges[i], edges[i+1]); err != nil {
+		if periods[i], err = s.heartbeats.count(rangeOfGroup{edges[i], edges[i+1], s.group}); err != nil {
 			return err
 		}
 	}
@@ -183,20 +143,12 @@ func (s *survey) estimate(period map[uint32]beats, start, end int64) {
 
 // coverByExports adds a span for each export of (from, to]. An export stands for the interval before it.
 func (s *survey) coverByExports(from, to int64) error {
-	exports := map[uint32][]int64{}
-	for _, c := range s.counters {
-		err := c.each(minutes, from-increases.MaxInterval, to+increases.MaxInterval, func(_ int32, r *Row) {
-			if r.IsHeartbeat() {
-				exports[r.process] = append(exports[r.process], traffic.StartOf(r.At, traffic.Step)+traffic.Step)
-			}
-		})
-		if err != nil {
-			return err
-		}
+	exports, err := s.heartbeats.times(rangeOfGroup{from - increases.MaxInterval, to + increases.MaxInterval, s.group})
+	if err != nil {
+		return err
 	}
 	for id, times := range exports {
-		slices.Sort(times)
-		times = slices.Compact(times)
+		times = slices.Compact(slices.Sorted(slices.Values(times)))
 		interval := cmp.Or(usualPause(times), s.intervalOf(id))
 		var span [2]int64
 		for i, at := range times {

@@ -54,9 +54,14 @@ func TestCoverageOutlastsTheSteps(t *testing.T) {
 			s.pass(age)
 			s.pass(hour)
 			resolution := s.Resolution(begin)
+			var groups []binnacle.Group
 			for _, c := range cases {
-				got, err := s.Coverage(t.Context(), c.group, begin, begin.Add(length))
-				s.check(err)
+				groups = append(groups, c.group)
+			}
+			all, err := s.Coverage(t.Context(), groups, begin, begin.Add(length))
+			s.check(err)
+			for _, c := range cases {
+				got := all[c.group]
 				silent := length
 				for _, span := range got.Spans {
 					silent -= span[1].Sub(span[0])
