@@ -47,7 +47,7 @@ func (m *Manager) spares(ctx context.Context, r *api.Rollout, harmed []api.Incid
 	}
 	_, before, errBefore := m.rollout.Revision(ctx, r.Group, r.From)
 	_, after, errAfter := m.rollout.Revision(ctx, r.Group, r.To)
-	changed, service, err := configdiff.JSON(before, after)
+	changed, service, err := configdiff.Of(before, after).JSON()
 	if errors.Join(errBefore, errAfter, err) != nil || len(service) > 0 || len(changed) == 0 {
 		return false
 	}

@@ -91,14 +91,15 @@ func (df *differ) compare(ctx context.Context, g binnacle.Group, from, to binnac
 	} else {
 		d.Note = "the nodes run their own files, which the manager cannot read, so everything is shown as added"
 	}
+	change := configdiff.Of(old, raw)
 	var fault error
-	if d.Endpoints, d.Service, fault = configdiff.JSON(old, raw); fault != nil {
+	if d.Endpoints, d.Service, fault = change.JSON(); fault != nil {
 		// One side is not JSON, so compare by line.
 		d.Endpoints, d.Service = []api.EndpointDiff{}, []api.FieldDiff{}
 		d.Lines = configdiff.Lines(string(old), string(raw))
 		return d, nil
 	}
-	d.ImpactList = df.impacts(ctx, g, old, raw)
+	d.ImpactList = df.impacts(ctx, g, change)
 	if df.telemetry == nil {
 		d.Note = strings.TrimPrefix(d.Note+"; traffic is not shown, because the manager has no telemetry", "; ")
 		return d, nil
@@ -139,7 +140,8 @@ func (df *differ) changes(ctx context.Context, g binnacle.Group, from, to binnac
 		df.log.Warn("could not read the revisions of a rollout; all endpoints count as changed", "group", g, "err", err)
 		return out, nil
 	}
-	endpoints, service, err := configdiff.JSON(before, after)
+	change := configdiff.Of(before, after)
+	endpoints, service, err := change.JSON()
 	if err != nil {
 		return out, nil
 	}
@@ -156,8 +158,8 @@ func (df *differ) changes(ctx context.Context, g binnacle.Group, from, to binnac
 	out.Confined = !slices.ContainsFunc(service, func(f api.FieldDiff) bool { return !onlyNames.MatchString(f.Path) })
 	out.HidesKeys = len(credentials.KeysIn(before).Unresolved)+len(credentials.KeysIn(after).Unresolved) > 0 &&
 		slices.ContainsFunc(service, func(f api.FieldDiff) bool { return strings.Contains(f.Path, "api-keys") })
-	out.Renamed, out.RenamedKeys = configdiff.Renamed(before, after)
-	for _, i := range configdiff.Impacts(before, after) {
+	out.Renamed, out.RenamedKeys = change.Renamed()
+	for _, i := range change.Impacts() {
 		if i.Kind == api.ImpactKeyRemoved || i.Kind == api.ImpactKeyReplaced {
 			removedKeys = append(removedKeys, i.Subject)
 		}

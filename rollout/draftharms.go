@@ -30,13 +30,14 @@ func (all harms) has(harm api.Impact) bool {
 // harms returns all harms of a change. The impacts of a diff will not do, because their list is bounded.
 func (df *differ) harms(ctx context.Context, g binnacle.Group, before, after []byte) harms {
 	isHarmless := func(i api.Impact) bool { return !needsConsent(i) }
-	found := slices.DeleteFunc(df.allImpacts(ctx, g, before, after), isHarmless)
-	return append(found, df.removedTraffic(ctx, g, before, after)...)
+	c := configdiff.Of(before, after)
+	found := slices.DeleteFunc(df.allImpacts(ctx, g, c), isHarmless)
+	return append(found, df.removedTraffic(ctx, g, c)...)
 }
 
 // removedTraffic returns the endpoints that a change removes although they have traffic.
-func (df *differ) removedTraffic(ctx context.Context, g binnacle.Group, before, after []byte) (found harms) {
-	endpoints, _, _ := configdiff.JSON(before, after) // What is not JSON has no endpoints.
+func (df *differ) removedTraffic(ctx context.Context, g binnacle.Group, c configdiff.Change) (found harms) {
+	endpoints, _, _ := c.JSON() // What is not JSON has no endpoints.
 	endpoints = slices.DeleteFunc(endpoints, func(e api.EndpointDiff) bool { return e.Change != configdiff.Removed })
 	if len(endpoints) == 0 || df.telemetry == nil {
 		return nil

@@ -40,22 +40,22 @@ func (df *differ) impactsOnDesired(ctx context.Context, g binnacle.Group, config
 	if err != nil {
 		df.log.Warn("could not read the desired revision, so a change names no consumers", "group", g, "err", err)
 	}
-	return df.impacts(ctx, g, old, config)
+	return df.impacts(ctx, g, configdiff.Of(old, config))
 }
 
 // effects returns what follows from a change on the gateways of group g, whatever their traffic.
-func (df *differ) effects(g binnacle.Group, before, after []byte) []api.Impact {
+func (df *differ) effects(g binnacle.Group, c configdiff.Change) []api.Impact {
 	if df.fleet.supervises(g) {
-		return configdiff.EffectsOnKrakenD(before, after)
+		return c.EffectsOnKrakenD()
 	}
-	return configdiff.Effects(before, after)
+	return c.Effects()
 }
 
 // allImpacts returns whom a change touches, those with the most requests first.
-func (df *differ) allImpacts(ctx context.Context, g binnacle.Group, before, after []byte) []api.Impact {
-	all := append(df.effects(g, before, after), df.withUse(ctx, g, configdiff.Impacts(before, after))...)
-	all = append(all, df.exceededTimeouts(ctx, g, before, after)...)
-	if named := groupIn(after); named != "" && named != g && named != groupIn(before) {
+func (df *differ) allImpacts(ctx context.Context, g binnacle.Group, c configdiff.Change) []api.Impact {
+	all := append(df.effects(g, c), df.withUse(ctx, g, c.Impacts())...)
+	all = append(all, df.exceededTimeouts(ctx, g, c)...)
+	if named := groupIn(c.After); named != "" && named != g && named != groupIn(c.Before) {
 		text := fmt.Sprintf("gives group %s a file whose %s block names the group %s", g, binnacle.ConfigBlock, named)
 		all = slices.Insert(all, 0, api.Impact{Kind: api.ImpactOtherGroup, Subject: string(named), Text: text})
 	}
@@ -64,8 +64,8 @@ func (df *differ) allImpacts(ctx context.Context, g binnacle.Group, before, afte
 }
 
 // impacts is allImpacts with a bounded list.
-func (df *differ) impacts(ctx context.Context, g binnacle.Group, before, after []byte) api.ImpactList {
-	all := df.allImpacts(ctx, g, before, after)
+func (df *differ) impacts(ctx context.Context, g binnacle.Group, c configdiff.Change) api.ImpactList {
+	all := df.allImpacts(ctx, g, c)
 	for i := range all {
 		all[i].NeedsConsent = needsConsent(all[i])
 	}

@@ -26,7 +26,7 @@ type keyEdits []keyEdit
 var inertKey = regexp.MustCompile(`^/(\w+_)?timeout$|/@(comment|description)[^/]*$|^/extra_config/telemetry~1`)
 
 func editsBetween(before, after []byte) (edits keyEdits) {
-	endpoints, service, _ := configdiff.JSON(before, after) // Only JSON can be previewed.
+	endpoints, service, _ := configdiff.Of(before, after).JSON() // Only JSON can be previewed.
 	for _, f := range service {
 		if !onlyNames.MatchString(f.Path) {
 			edits = append(edits, keyEdit{path: f.Path})

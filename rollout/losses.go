@@ -8,6 +8,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/report/findings"
+	"github.com/binnacle-project/binnacle/rollout/configdiff"
 )
 
 // Every rollout needs consent to lose a protection or a check, in every group. Only a rollback does not.
@@ -18,7 +19,7 @@ func (df *differ) lossesOf(ctx context.Context, g binnacle.Group, n binnacle.Rev
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(df.effects(g, left, config), func(i api.Impact) bool { return !findings.IsLoss(i) }), nil
+	return slices.DeleteFunc(df.effects(g, configdiff.Of(left, config)), func(i api.Impact) bool { return !findings.IsLoss(i) }), nil
 }
 
 // checkLosses refuses a rollout of config that loses something of a revision that it leaves, unless that is accepted.

@@ -44,7 +44,7 @@ func (rs *revisionStore) placesChanged(ctx context.Context, seen binnacle.Revisi
 	if err != nil {
 		return nil
 	}
-	endpoints, service, _ := configdiff.JSON(before, current.Config) // What is not JSON has no places with names.
+	endpoints, service, _ := configdiff.Of(before, current.Config).JSON() // What is not JSON has no places with names.
 	for _, e := range endpoints {
 		places = append(places, fmt.Sprintf("%.200s", e.Endpoint))
 	}

@@ -13,11 +13,11 @@ import (
 )
 
 // exceededTimeouts names the endpoints whose stored latencies do not fit into a shorter timeout.
-func (df *differ) exceededTimeouts(ctx context.Context, g binnacle.Group, before, after []byte) (found []api.Impact) {
+func (df *differ) exceededTimeouts(ctx context.Context, g binnacle.Group, c configdiff.Change) (found []api.Impact) {
 	if df.telemetry == nil {
 		return nil
 	}
-	shorter := configdiff.ShorterTimeouts(before, after)
+	shorter := c.ShorterTimeouts()
 	if len(shorter) == 0 {
 		return nil
 	}

@@ -39,7 +39,7 @@ func (s *Service) safeOriginOf(ctx context.Context, g binnacle.Group, n binnacle
 		return 0
 	}
 	_, left, err := s.revisions.read(ctx, g, origin)
-	if err != nil || slices.ContainsFunc(configdiff.Effects(config, left), findings.IsLoss) {
+	if err != nil || slices.ContainsFunc(configdiff.Of(config, left).Effects(), findings.IsLoss) {
 		return 0
 	}
 	return origin

@@ -36,15 +36,13 @@ const (
 
 // JSON compares two configurations: endpoints by their route.Identity,
 // everything else by field. Both lists are never nil.
-func JSON(before, after []byte) ([]api.EndpointDiff, []api.FieldDiff, error) {
-	oldTop, oldEnds, err := splitConfig(before)
-	if err != nil {
+func (c Change) JSON() ([]api.EndpointDiff, []api.FieldDiff, error) {
+	old, errBefore := c.old.split()
+	now, errAfter := c.now.split()
+	if err := cmp.Or(errBefore, errAfter); err != nil {
 		return nil, nil, err
 	}
-	newTop, newEnds, err := splitConfig(after)
-	if err != nil {
-		return nil, nil, err
-	}
+	oldEnds, newEnds := maps.Clone(old.endpoints), now.endpoints
 	for was, is := range renamed(oldEnds, newEnds) {
 		oldEnds[is] = oldEnds[was]
 		delete(oldEnds, was)
@@ -72,7 +70,7 @@ func JSON(before, after []byte) ([]api.EndpointDiff, []api.FieldDiff, error) {
 	slices.SortStableFunc(ends, func(a, b api.EndpointDiff) int {
 		return cmp.Or(cmp.Compare(order[a.Change], order[b.Change]), strings.Compare(a.Endpoint, b.Endpoint))
 	})
-	service := limitFields(diffValues("", oldTop, newTop, nil))
+	service := limitFields(diffValues("", old.top, now.top, nil))
 	if service == nil {
 		service = []api.FieldDiff{}
 	}
@@ -96,20 +94,21 @@ func renamed(before, after map[string]any) map[string]string {
 }
 
 // Renamed maps the old names of the endpoints and of the API keys that have only got another name to the new ones.
-func Renamed(before, after []byte) (endpoints, keys map[string]string) {
-	_, oldEnds, _ := splitConfig(before) // what is not JSON has none
-	_, newEnds, _ := splitConfig(after)
-	return renamed(oldEnds, newEnds), credentials.KeysIn(before).RenamedIn(credentials.KeysIn(after))
+func (c Change) Renamed() (endpoints, keys map[string]string) {
+	old, _ := c.old.split() // what is not JSON has none
+	now, _ := c.now.split()
+	return renamed(old.endpoints, now.endpoints), credentials.KeysIn(c.Before).RenamedIn(credentials.KeysIn(c.After))
 }
 
 // splitConfig returns the endpoints of a configuration by "GET /users/{id}", and
 // the rest.
-func splitConfig(raw []byte) (rest map[string]any, endpoints map[string]any, err error) {
+func splitConfig(raw []byte) (parts, error) {
+	var rest map[string]any
 	if err := exactjson.Unmarshal([]byte(credentials.MaskSecrets(string(raw))), &rest); err != nil {
-		return nil, nil, err
+		return parts{}, err
 	}
 	exactjson.Narrow(rest) // 1.0 equals 1
-	endpoints = make(map[string]any)
+	endpoints := make(map[string]any)
 	for key, v := range rest {
 		if !strings.EqualFold(key, "endpoints") {
 			continue
@@ -120,7 +119,7 @@ func splitConfig(raw []byte) (rest map[string]any, endpoints map[string]any, err
 			endpoints[endpointName(e, i)] = e
 		}
 	}
-	return rest, endpoints, nil
+	return parts{rest, endpoints}, nil
 }
 
 func endpointName(e any, i int) string {

@@ -17,7 +17,7 @@ func TestDiffConfigs(t *testing.T) {
 		{"endpoint": "/same", "method": "get"},
 		{"endpoint": "/users/{id}", "method": "POST", "timeout": "1s", "backend": [{"host": ["http://b"], "url_pattern": "/x"}, {"host": ["http://c"]}]},
 		{"endpoint": "new"}]}`
-	ends, service, err := JSON([]byte(before), []byte(after))
+	ends, service, err := Of([]byte(before), []byte(after)).JSON()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,11 +46,11 @@ service
 	if strings.Join(got, "\n") != want {
 		t.Errorf("JSON: got\n%s\nwant\n%s", strings.Join(got, "\n"), want)
 	}
-	ends, service, err = JSON([]byte(before), []byte(before))
+	ends, service, err = Of([]byte(before), []byte(before)).JSON()
 	if err != nil || len(ends)+len(service) != 0 || ends == nil || service == nil {
 		t.Errorf("no difference: %v, %v, %v; want two empty lists", ends, service, err)
 	}
-	if _, _, err := JSON([]byte(before), []byte("worker_processes 1;")); err == nil {
+	if _, _, err := Of([]byte(before), []byte("worker_processes 1;")).JSON(); err == nil {
 		t.Error("what is not JSON was compared")
 	}
 }
@@ -71,7 +71,7 @@ func TestDiffLines(t *testing.T) {
 func FuzzDiffConfigs(f *testing.F) {
 	f.Add([]byte(`{"endpoints": [{"endpoint": "/a"}]}`), []byte(`{"Endpoints": [null, 1, {"method": 3}]}`))
 	f.Fuzz(func(t *testing.T, a, b []byte) {
-		ends, service, err := JSON(a, b)
+		ends, service, err := Of(a, b).JSON()
 		if err == nil && string(a) == string(b) && len(ends)+len(service) > 0 {
 			t.Fatalf("%q differs from itself: %+v, %+v", a, ends, service)
 		}
@@ -89,7 +89,7 @@ func TestDiffShowsLastDigitsButNoCredentials(t *testing.T) {
 		`"header.Modifier": {"value": "%s", "scope": ["request"], "name": "X-Api-Key"}`: false,
 		`"querystring.Modifier": {"name": "appid", "value": "%s"}`:                      false,
 	} {
-		_, fields, err := JSON(fmt.Appendf(nil, "{"+setting+"}", before), fmt.Appendf(nil, "{"+setting+"}", after))
+		_, fields, err := Of(fmt.Appendf(nil, "{"+setting+"}", before), fmt.Appendf(nil, "{"+setting+"}", after)).JSON()
 		if err != nil || len(fields) != 1 || strings.Contains(fields[0].After, after) != shown {
 			t.Errorf("%s: got %v, %v; want one change, shown: %t", setting, fields, err, shown)
 		}

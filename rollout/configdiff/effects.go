@@ -14,13 +14,13 @@ var effectKinds = append([]string{api.ImpactPathClosed, api.ImpactPathTaken}, ch
 
 // Effects returns what follows from two configurations of binnacle-gateway whatever their traffic, with its text. No
 // gate would notice it: a browser refuses a response that was served, and exposed data fails nobody.
-func Effects(before, after []byte) (found []api.Impact) {
-	return effectsBetween(read(before), read(after))
+func (c Change) Effects() (found []api.Impact) {
+	return effectsBetween(c.old.inEffect(), c.now.inEffect())
 }
 
 // EffectsOnKrakenD is Effects for a KrakenD, whose edition the earlier configuration shows.
-func EffectsOnKrakenD(before, after []byte) []api.Impact {
-	old, now := parse(before), parse(after)
+func (c Change) EffectsOnKrakenD() []api.Impact {
+	old, now := parse(c.Before), parse(c.After)
 	if old == nil || now == nil {
 		return nil
 	}

@@ -17,10 +17,10 @@ func TestEffects(t *testing.T) {
 	f := func(before, after, want string) {
 		t.Helper()
 		var got []string
-		for _, i := range Effects(file(before), file(after)) {
+		for _, i := range Of(file(before), file(after)).Effects() {
 			got = append(got, i.Kind+" "+i.Subject)
 		}
-		if strings.Join(got, "; ") != want || Effects(file(after), file(after)) != nil {
+		if strings.Join(got, "; ") != want || Of(file(after), file(after)).Effects() != nil {
 			t.Errorf("from %s to %s: got %q; want %q, and only once", before, after, got, want)
 		}
 	}
@@ -82,10 +82,10 @@ func TestEffects(t *testing.T) {
 func TestNewNamesRemoveNothing(t *testing.T) {
 	const text = `{"endpoints": [{"endpoint": "/u/{NAME}"}], "extra_config": {"auth/api-keys": {"keys": [{"key": "${env:KEY}", "@name": "NAME"}]}}}`
 	before, after := []byte(strings.ReplaceAll(text, "NAME", "a")), []byte(strings.ReplaceAll(text, "NAME", "b"))
-	if ends, _, _ := JSON(before, after); len(ends) != 1 || ends[0].Change != Changed || len(Impacts(before, after)) > 0 {
-		t.Errorf("got %v and %v; want one changed endpoint", ends, Impacts(before, after))
+	if ends, _, _ := Of(before, after).JSON(); len(ends) != 1 || ends[0].Change != Changed || len(Of(before, after).Impacts()) > 0 {
+		t.Errorf("got %v and %v; want one changed endpoint", ends, Of(before, after).Impacts())
 	}
-	if got := fmt.Sprint(Renamed(before, after)); got != "map[GET /u/{a}:GET /u/{b}] map[a:b]" {
+	if got := fmt.Sprint(Of(before, after).Renamed()); got != "map[GET /u/{a}:GET /u/{b}] map[a:b]" {
 		t.Errorf("got the new names %s", got)
 	}
 }

@@ -14,21 +14,21 @@ import (
 
 // Impacts returns the kinds and subjects of the changes that can lock out clients. There are none
 // unless both configurations are JSON.
-func Impacts(before, after []byte) (found []api.Impact) {
-	oldTop, oldEnds, errBefore := splitConfig(before)
-	newTop, newEnds, errAfter := splitConfig(after)
+func (c Change) Impacts() (found []api.Impact) {
+	old, errBefore := c.old.split()
+	now, errAfter := c.now.split()
 	if errBefore != nil || errAfter != nil {
 		return nil
 	}
 	byIdentity := map[string]any{}
-	for name, e := range newEnds {
+	for name, e := range now.endpoints {
 		byIdentity[route.Identity(name)] = e
 	}
-	for _, name := range slices.Sorted(maps.Keys(oldEnds)) {
+	for _, name := range slices.Sorted(maps.Keys(old.endpoints)) {
 		is, kept := byIdentity[route.Identity(name)]
 		restricts := func(b blocks.Block) bool {
 			own := blockIn(b, is)
-			return b.Restricts && own != nil && (changes.Tightens(b, blockIn(b, oldEnds[name]), own) || changes.Tightens(b, blockIn(b, oldTop), blockIn(b, newTop)))
+			return b.Restricts && own != nil && (changes.Tightens(b, blockIn(b, old.endpoints[name]), own) || changes.Tightens(b, blockIn(b, old.top), blockIn(b, now.top)))
 		}
 		if !kept {
 			found = append(found, api.Impact{Kind: api.ImpactEndpointRemoved, Subject: name})
@@ -36,7 +36,7 @@ func Impacts(before, after []byte) (found []api.Impact) {
 			found = append(found, api.Impact{Kind: api.ImpactEndpointRestricted, Subject: name})
 		}
 	}
-	return append(found, keyImpacts(credentials.KeysIn(before), credentials.KeysIn(after))...)
+	return append(found, keyImpacts(credentials.KeysIn(c.Before), credentials.KeysIn(c.After))...)
 }
 
 // blockIn returns a block of the service or of an endpoint, or nil.

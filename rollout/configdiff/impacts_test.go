@@ -42,7 +42,7 @@ func TestImpacts(t *testing.T) {
 		"not JSON": {keys(acme), "listen 80;", ""},
 	} {
 		var got []string
-		for _, i := range Impacts([]byte(c.before), []byte(c.after)) {
+		for _, i := range Of([]byte(c.before), []byte(c.after)).Impacts() {
 			got = append(got, i.Kind+" "+i.Subject)
 		}
 		if strings.Join(got, ", ") != c.want {

@@ -15,8 +15,8 @@ type Timeout struct {
 }
 
 // ShorterTimeouts returns the new timeouts of the endpoints that get less time.
-func ShorterTimeouts(before, after []byte) (shorter []Timeout) {
-	old, now := read(before), read(after)
+func (c Change) ShorterTimeouts() (shorter []Timeout) {
+	old, now := c.old.inEffect(), c.now.inEffect()
 	if old == nil || now == nil {
 		return nil
 	}

@@ -53,7 +53,7 @@ func (c *check) keyChanges() (found []Finding) {
 	if c.old == nil || c.old.Blocks[credentials.Namespace] == nil {
 		return nil
 	}
-	for _, i := range configdiff.Impacts(c.Old.Source.JSON, c.New.Source.JSON) {
+	for _, i := range configdiff.Of(c.Old.Source.JSON, c.New.Source.JSON).Impacts() {
 		f := Finding{Level: Note, Kind: i.Kind, Subject: i.Subject}
 		switch i.Kind {
 		case api.ImpactKeyRemoved, api.ImpactKeyReplaced:

@@ -52,8 +52,19 @@ var All = sync.OnceValue(func() (all []Block) {
 
 // Find returns the block with any of its names, or the zero value.
 func Find(name string) Block {
-	return Such(func(b Block) bool { return b.Name == name || slices.Contains(b.Aliases, name) })
+	return byName()[name]
 }
+
+// byName has each block under its name and its aliases. The first of All wins.
+var byName = sync.OnceValue(func() map[string]Block {
+	all := map[string]Block{}
+	for _, b := range slices.Backward(All()) {
+		for _, name := range append([]string{b.Name}, b.Aliases...) {
+			all[name] = b
+		}
+	}
+	return all
+})
 
 // Such returns the first block that matches, or the zero value.
 func Such(matches func(Block) bool) Block {

@@ -84,7 +84,7 @@ func (a API) diffWithParent(ctx context.Context, group binnacle.Group, rev api.R
 	if err != nil {
 		return nil, 0, err
 	}
-	diffs, _, _ = configdiff.JSON(before, after) // An opaque configuration that is not JSON has no endpoints to compare.
+	diffs, _, _ = configdiff.Of(before, after).JSON() // An opaque configuration that is not JSON has no endpoints to compare.
 	const overhead = 128
 	size := overhead
 	for _, e := range diffs {

@@ -247,7 +247,7 @@ func TestFaultsQuoteNoPassword(t *testing.T) {
 // None of these knows of the module but by its descriptor.
 func TestTheRestOfTheProduct(t *testing.T) {
 	before, after := file("http://a", users("ann"), endpoint("/a", users("bob"))), file("http://a", users("ann"), endpoint("/a", users("bob")))
-	changed, service, err := configdiff.JSON(before, after)
+	changed, service, err := configdiff.Of(before, after).JSON()
 	if diff := module.JSONText([]any{changed, service}) + configdiff.Lines(string(before), string(after)); err != nil || len(changed) != 1 || len(service) != 1 || strings.Contains(diff, "$2y$") {
 		t.Errorf("the diff of new hashes: got %s, %v; want two changes without a hash", diff, err)
 	}
