@@ -58,8 +58,8 @@ func (s Selection) Owns(g binnacle.Group) bool {
 
 // Select returns what a choice stands for. A name that no member has exactly also fits in another case.
 func (d Directory) Select(c Choice) Selection {
-	isService := sameAs(d.serviceNames())
-	isEnvironment := sameAs(d.Environments())
+	isService := sameAs(d.serviceNames)
+	isEnvironment := sameAs(d.Environments)
 	isChosen := func(m Member) bool {
 		hasService := c.Services.HasFunc(func(name string) bool {
 			return isService(name, m.Service) || m.Alias != "" && isService(name, m.Alias)
@@ -86,9 +86,9 @@ func (d Directory) Select(c Choice) Selection {
 }
 
 // sameAs returns a function that reports whether a typed name means a known one.
-func sameAs(known []string) func(typed, name string) bool {
+func sameAs(known func() []string) func(typed, name string) bool {
 	return func(typed, name string) bool {
-		return typed == name || strings.EqualFold(typed, name) && !slices.Contains(known, typed)
+		return typed == name || strings.EqualFold(typed, name) && !slices.Contains(known(), typed)
 	}
 }
 

@@ -60,9 +60,7 @@ func (s *Store) SilencedUntil(g binnacle.Group) (until time.Time) {
 	outage.kinds = []api.IncidentKind{api.IncidentFailing, api.IncidentNoTraffic}
 	var fitting []silence
 	for one := range s.all {
-		// This spares most silences the choice of their services, which takes long among many.
-		isConfined := slices.ContainsFunc(one.matchers, func(m *matcher) bool { return m.aspect == labelEndpoint && !s.matcherFits(&one, m, outage) })
-		if time.Now().Before(one.EndsAt) && !isConfined && s.fits(&one, outage) {
+		if time.Now().Before(one.EndsAt) && s.fits(&one, outage) {
 			fitting = append(fitting, one)
 		}
 	}
