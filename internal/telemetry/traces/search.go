@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
@@ -113,7 +112,10 @@ func (s *Store) byID(ctx context.Context, ids []pcommon.TraceID, w timeHint) (fo
 // always includes the first.
 func (s *Store) traceAll(ctx context.Context, ids []pcommon.TraceID, w timeHint) (found []ptrace.Traces, full bool, err error) {
 	spans := 0
-	for ids := range slices.Chunk(ids, tracesAtOnce) {
+	for rest := ids; len(rest) > 0; rest = rest[len(ids):] {
+		// Each go inflates its blocks again, so it takes as many traces as those before suggest.
+		atOnce := max(tracesAtOnce, spansAtOnce*len(found)/max(spans, 1))
+		ids = rest[:min(len(rest), atOnce)]
 		blocks, ok, err := s.blocksOf(ctx, ids, w, s.o.maxAnswerSpans)
 		if err != nil {
 			return nil, false, err
@@ -140,5 +142,5 @@ func (s *Store) traceAll(ctx context.Context, ids []pcommon.TraceID, w timeHint)
 	return found, false, nil
 }
 
-// tracesAtOnce is the number of traces whose blocks are read in one go.
-const tracesAtOnce = 20
+// The blocks of at least tracesAtOnce traces are read in one go, and of more while they have about spansAtOnce spans.
+const tracesAtOnce, spansAtOnce = 20, 5000
