@@ -8,8 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -100,14 +98,10 @@ func TestEditCommands(t *testing.T) {
 	c.shell(0, `"name": "live", "timeout": "4s"`, `EDITOR="sed -i.old s/3s/4s/" binnacle config edit --group flex settings/service.json; binnacle config pull --group flex`)
 	c.shell(0, "variables: STAGE", `binnacle config pull --group flex --sources out; cmp krakend.tmpl out/krakend.tmpl; test ! -e out/partials/unused`)
 
-	runaways := map[string]string{`{{ env "PATH" }}`: "cannot be rendered", `{{ indent 4000000000 "x" }}`: "cannot be rendered"}
-	if runtime.GOOS == "linux" { // other systems have no hard bound of memory
-		// The limits of a rendering are checked between its actions, so only the process bounds this one.
-		runaways[`{{ repeat 99999 "xxxxxxxx"`+strings.Repeat(" | b64enc", 40)+` }}`] = "the rendering (ran out of memory|ended with)" // by the manager's watch or the kernel's limit
-	}
-	for text, want := range runaways {
+	const want = "cannot be rendered"
+	for _, text := range []string{`{{ env "PATH" }}`, `{{ indent 4000000000 "x" }}`, `{{ "xxxx"` + strings.Repeat(" | b64enc", 200) + ` }}`} {
 		_, err := c.client.PutSources(t.Context(), "flex", api.Sources{Main: "k", Files: map[string]string{"k": text}}, api.EditOptions{IfMatch: "*"})
-		if p, ok := err.(*api.Problem); !ok || p.Status != http.StatusUnprocessableEntity || !regexp.MustCompile(want).MatchString(p.Detail) {
+		if p, ok := err.(*api.Problem); !ok || p.Status != http.StatusUnprocessableEntity || !strings.Contains(p.Detail, want) {
 			t.Errorf("%s: got %v; want %q", text, err, want)
 		}
 	}

@@ -6,14 +6,15 @@ import (
 	"regexp"
 	"runtime"
 	"runtime/metrics"
+	"slices"
 	"strings"
 	"text/template"
 	"text/template/parse"
 	"time"
 )
 
-// A template is a program, and text/template cannot stop one. So each loop, template and assignment first asks
-// a budget, and a function whose result can dwarf its arguments first estimates it.
+// A template is a program, and text/template cannot stop one. So each loop, template and function first asks
+// a budget, and a function whose result can dwarf its arguments also estimates it.
 
 // limits bound one rendering.
 type limits struct {
@@ -24,7 +25,7 @@ type limits struct {
 
 var renderLimits = limits{time: 20 * time.Second, heap: 512 << 20, value: 64 << 20}
 
-// budgetFunc is the name under which templates call budget.check.
+// budgetFunc names a function that does nothing but to check the budget.
 const budgetFunc = "_budget"
 
 type budget struct {
@@ -36,26 +37,48 @@ type budget struct {
 // bound adds the limits to the functions of one rendering, which begins now.
 func (l limits) bound(m template.FuncMap) {
 	b := &budget{limits: l, began: time.Now(), heapBefore: heapBytes()}
-	m[budgetFunc] = b.check
-	for names, estimate := range estimates {
+	sizes := map[string]estimate{}
+	for names, size := range estimates {
 		for name := range strings.FieldsSeq(names) {
-			m[name] = l.estimating(m[name], estimate)
+			sizes[name] = size
 		}
+	}
+	m[budgetFunc] = func() string { return "" }
+	for name, f := range m {
+		m[name] = b.guard(f, sizes[name])
 	}
 }
 
-func (b *budget) check() (string, error) {
+// guard returns the function f, which first checks the budget. size may be nil.
+func (b *budget) guard(f any, size estimate) any {
+	original := reflect.ValueOf(f)
+	return reflect.MakeFunc(original.Type(), func(args []reflect.Value) []reflect.Value {
+		if err := b.check(args, size); err != nil {
+			panic(err) // text/template makes it the error of the call.
+		}
+		if original.Type().IsVariadic() {
+			return original.CallSlice(args)
+		}
+		return original.Call(args)
+	}).Interface()
+}
+
+func (b *budget) check(args []reflect.Value, size estimate) error {
 	if time.Since(b.began) > b.time {
-		return "", fmt.Errorf("the template runs for more than %v: check its loops", b.time)
+		return fmt.Errorf("the template runs for more than %v: check its loops", b.time)
+	}
+	isLargeText := func(v reflect.Value) bool { return v.Kind() == reflect.String && v.Len() > b.value }
+	if slices.ContainsFunc(args, isLargeText) || size != nil && size(args, b.value) > float64(b.value) {
+		return fmt.Errorf("the result would exceed %d MiB: check the arguments, and the loops that build them", b.value>>20)
 	}
 	if heapBytes()-b.heapBefore <= b.heap {
-		return "", nil
+		return nil
 	}
 	runtime.GC() // Garbage does not count.
 	if heapBytes()-b.heapBefore > b.heap {
-		return "", fmt.Errorf("the template holds more than %d MiB: check its loops", b.heap>>20)
+		return fmt.Errorf("the template holds more than %d MiB: check its loops", b.heap>>20)
 	}
-	return "", nil
+	return nil
 }
 
 func heapBytes() int {
@@ -64,35 +87,28 @@ func heapBytes() int {
 	return int(sample[0].Value.Uint64())
 }
 
-// askBudget calls budgetFunc at the start of a template or a loop's body, and before each assignment in it.
+// askBudget calls budgetFunc at the start of a template, and of the body of each loop in it.
 func askBudget(body *parse.ListNode) {
-	askBeforeAssignments(body)
+	askInLoops(body)
 	body.Nodes = append([]parse.Node{budgetCall(body.Pos)}, body.Nodes...)
 }
 
-func askBeforeAssignments(lists ...*parse.ListNode) {
+func askInLoops(lists ...*parse.ListNode) {
 	for _, list := range lists {
 		if list == nil {
 			continue
 		}
-		var nodes []parse.Node
 		for _, node := range list.Nodes {
 			switch n := node.(type) {
-			case *parse.ActionNode:
-				if len(n.Pipe.Decl) > 0 {
-					nodes = append(nodes, budgetCall(n.Pos))
-				}
 			case *parse.IfNode:
-				askBeforeAssignments(n.List, n.ElseList)
+				askInLoops(n.List, n.ElseList)
 			case *parse.WithNode:
-				askBeforeAssignments(n.List, n.ElseList)
+				askInLoops(n.List, n.ElseList)
 			case *parse.RangeNode:
 				askBudget(n.List)
-				askBeforeAssignments(n.ElseList)
+				askInLoops(n.ElseList)
 			}
-			nodes = append(nodes, node)
 		}
-		list.Nodes = nodes
 	}
 }
 
@@ -109,9 +125,13 @@ type estimate func(args []reflect.Value, limit int) float64
 // estimates has the functions, separated by spaces, whose results can be far larger than the memory of their arguments.
 var estimates = map[string]estimate{
 	// A list or a dict can hold the same value many times, or itself.
-	printableFunc + ` print println printf urlquery quote squote cat toString toStrings sortAlpha marshal toJson mustToJson
+	printableFunc + ` print println urlquery quote squote cat toString toStrings sortAlpha marshal toJson mustToJson
 		toPrettyJson mustToPrettyJson toRawJson mustToRawJson deepCopy mustDeepCopy html js`: func(args []reflect.Value, limit int) float64 {
 		return float64(writtenBytes(limit, 0, args...))
+	},
+	"printf": func(args []reflect.Value, limit int) float64 {
+		repeats := strings.Count(args[0].String(), "%[") // as in %[1]s
+		return float64(writtenBytes(limit, 0, args[1])) * float64(1+repeats)
 	},
 	"join": func(args []reflect.Value, limit int) float64 {
 		return float64(writtenBytes(limit, 0, args[1])) + float64(args[0].Len())*float64(lengthOf(args[1]))
@@ -137,21 +157,6 @@ var estimates = map[string]estimate{
 		replacement := max(args[2].Len(), 1)
 		return float64(len(pattern.FindAllStringIndex(args[1].String(), limit/replacement+1))) * float64(replacement)
 	},
-}
-
-// estimating returns the function f, which fails if its result would exceed the limit of a value.
-func (l limits) estimating(f any, size estimate) any {
-	original := reflect.ValueOf(f)
-	return reflect.MakeFunc(original.Type(), func(args []reflect.Value) []reflect.Value {
-		if size(args, l.value) > float64(l.value) {
-			// text/template turns the panic of a function into its error.
-			panic(fmt.Errorf("the result would exceed %d MiB: check the arguments, and the loops that build them", l.value>>20))
-		}
-		if original.Type().IsVariadic() {
-			return original.CallSlice(args)
-		}
-		return original.Call(args)
-	}).Interface()
 }
 
 func lengthOf(v reflect.Value) int {

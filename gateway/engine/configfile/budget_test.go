@@ -20,7 +20,10 @@ func renderWithin(l limits, text string) (string, error) {
 // runaways has templates that would take all memory, with their refusals.
 var runaways = map[string]string{
 	`{{ $s := "x" }}{{ range until 99 }}{{ $s = print $s $s }}{{ end }}`:                                "would exceed 1 MiB",
-	`{{ $s := "xxxx" }}` + strings.Repeat(`{{ $s = b64enc $s }}`, 200):                                  "holds more than 32 MiB",
+	`{{ $s := "xxxx" }}` + strings.Repeat(`{{ $s = b64enc $s }}`, 200):                                  "would exceed 1 MiB",
+	`{{ "xxxx"` + strings.Repeat(" | b64enc", 200) + ` }}`:                                              "would exceed 1 MiB",
+	`{{ list` + strings.Repeat(` (repeat 99999 "0123456789")`, 200) + ` }}`:                             "holds more than 32 MiB",
+	`{{ printf (repeat 99999 "%[1]s") (repeat 99999 "x") }}`:                                            "would exceed 1 MiB",
 	`{{ $l := list 1 }}{{ range until 99 }}{{ $l = concat $l $l }}{{ end }}`:                            "holds more than 32 MiB",
 	`{{ $l := list 1 }}{{ range until 99 }}{{ $l = list $l $l }}{{ end }}{{ $l }}`:                      "would exceed 1 MiB",
 	`{{ $l := list 1 }}{{ range until 99 }}{{ $l = list $l $l }}{{ end }}{{ toJson $l }}`:               "would exceed 1 MiB",
@@ -31,7 +34,7 @@ var runaways = map[string]string{
 	`{{ $s := repeat 99999 "x" }}{{ regexReplaceAll "." $s $s }}`:                                       "would exceed 1 MiB",
 	`{{ $s := repeat 99999 "x" }}{{ wrapWith 1 $s $s }}`:                                                "would exceed 1 MiB",
 	`{{ join (repeat 99999 "x") (until 99999) }}`:                                                       "would exceed 1 MiB",
-	`{{ define "a" }}{{ template "a" (b64enc .) }}{{ end }}{{ template "a" "xxxx" }}`:                   "holds more than 32 MiB",
+	`{{ define "a" }}{{ template "a" (b64enc .) }}{{ end }}{{ template "a" "xxxx" }}`:                   "would exceed 1 MiB",
 	`{{ if true }}{{ with 1 }}{{ range 99999999 }}{{ repeat 9999 "xxxxx" }}{{ end }}{{ end }}{{ end }}`: "exceeds 16 MiB",
 }
 
