@@ -124,12 +124,12 @@ func readText(cmd *cobra.Command, file string) (string, error) {
 		defer f.Close()
 		in = f
 	}
-	text, err := io.ReadAll(io.LimitReader(textfile.NewReader(in), maxValuesFile))
+	text, err := textfile.ReadAll(textfile.NewReader(in), file, maxValuesFile)
 	if err != nil {
-		return "", fmt.Errorf("read %s: %w", file, err)
+		return "", usageError{err}
 	}
-	if len(bytes.TrimSpace(text)) == 0 || len(text) == maxValuesFile {
-		return "", usageError{fmt.Errorf("%s is empty, or has more than %d MiB", file, maxValuesFile>>20)}
+	if len(bytes.TrimSpace(text)) == 0 {
+		return "", usageError{fmt.Errorf("%s is empty", file)}
 	}
 	return string(text), nil
 }

@@ -97,8 +97,8 @@ func readData(data string, in io.Reader) (string, error) {
 		defer file.Close()
 		in = file
 	}
-	const enough = 2 << 20 // more than a request may have
-	body, err := io.ReadAll(io.LimitReader(in, enough))
+	const enough = 1 << 20 // what a request may have
+	body, err := textfile.ReadAll(in, data, enough)
 	return string(body), err
 }
 
