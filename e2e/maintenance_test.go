@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -51,6 +52,11 @@ func TestMaintenanceWakesNobody(t *testing.T) {
 	l.silenceExport(phone)
 	l.setAndDeleteObjective(phone)
 
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("The chat got %s.\n%s%s%s", l.got("/chat"), l.describe("/v1/incidents"), l.describe("/v1/alerts"), l.describe("/v1/headline"))
+		}
+	})
 	l.broken.Store("/production/export", true)
 	l.broken.Store("/staging/checkout", true)
 	testkit.WaitFor(t, "the chat hears of staging", func() bool { return strings.Contains(l.got("/chat"), "shop (staging)") })
@@ -100,6 +106,12 @@ func startMaintenanceLab(t *testing.T) *maintenanceLab {
 	l.backend = server.URL
 	l.cluster = startManager(t, append(flags, strings.Fields(string(limit))...)...)
 	return l
+}
+
+// describe returns an answer of the manager for the log of a failure. The context of the test has ended by then.
+func (l *maintenanceLab) describe(path string) string {
+	body, _, err := l.client.Do(context.Background(), http.MethodGet, path, nil)
+	return fmt.Sprintf("%s: %s %v\n", path, body, err)
 }
 
 func (l *maintenanceLab) got(path string) string {
