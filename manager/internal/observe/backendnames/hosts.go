@@ -8,7 +8,7 @@ import (
 
 // ParseBackend reads what a person has typed for a backend: its name, or a host in any form that a name takes.
 func ParseBackend(text string) (_ binnacle.BackendID, ok bool) {
-	if validName.MatchString(text) {
+	if isValidName(text) {
 		return binnacle.BackendID(text), true
 	}
 	return parseHost(text)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
@@ -18,14 +19,26 @@ import (
 // maxHosts lets the hosts of a name fit into one value of the control state.
 const maxHosts = 50
 
+// The patterns leave the lengths out, because each counted repetition of a class takes a table of 20 KB.
 var (
-	validName = regexp.MustCompile(`^[\pL\pN][\pL\pN_.+-]{0,62}$`)
-	// validHost also takes a service of Traefik, such as orders@docker.
-	validHost = regexp.MustCompile(`^[\pL\pN_][\pL\pN_.@-]{0,252}$`)
+	nameForm = regexp.MustCompile(`^[\pL\pN][\pL\pN_.+-]*$`)
+	// hostForm also takes a service of Traefik, such as orders@docker.
+	hostForm = regexp.MustCompile(`^[\pL\pN_][\pL\pN_.@-]*$`)
 )
 
+// The lengths are in characters.
+const maxNameLength, maxHostLength = 63, 253
+
+func isValidName(text string) bool {
+	return utf8.RuneCountInString(text) <= maxNameLength && nameForm.MatchString(text)
+}
+
+func isValidHost(text string) bool {
+	return utf8.RuneCountInString(text) <= maxHostLength && hostForm.MatchString(text)
+}
+
 func checkName(name string) error {
-	if !validName.MatchString(name) {
+	if !isValidName(name) {
 		return httpkit.Fail(http.StatusBadRequest, "name %.80q: want up to 63 letters, digits and _.+-, beginning with a letter or a digit, such as payments", name)
 	}
 	return nil
@@ -67,5 +80,5 @@ func parseHost(text string) (_ binnacle.BackendID, ok bool) {
 	text = strings.TrimSuffix(strings.TrimPrefix(text, "["), "]")
 	ip, err := netip.ParseAddr(text)
 	isIP := err == nil && ip.Zone() == ""
-	return binnacle.MakeBackendID(text, int(port)), isIP || validHost.MatchString(text)
+	return binnacle.MakeBackendID(text, int(port)), isIP || isValidHost(text)
 }

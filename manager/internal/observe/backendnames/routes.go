@@ -27,7 +27,7 @@ type API struct {
 var target = feature.Target{
 	Kind: "backend name", Wildcard: "name", Description: "The name of a service that gateways call, such as payments.",
 	Name: func(_ context.Context, name string) string {
-		if !validName.MatchString(name) {
+		if !isValidName(name) {
 			return "that is invalid"
 		}
 		return name
