@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// unicodeClassParts is what a class such as \pL counts as. The parser makes a table of some kilobytes for each.
-const unicodeClassParts = 100
+// A class is a table of runes, of which runesPerPart count as one part. One such as \pL has about unicodeClassParts.
+const runesPerPart, unicodeClassParts = 16, 100
 
 // PatternExceeds reports whether a regular expression has more than limit parts with its counted repetitions
 // written out. A compiled part takes about 100 bytes. An invalid pattern is left to the compiler.
@@ -15,14 +15,14 @@ func PatternExceeds(text string, limit int) bool { return patternParts(text, lim
 // patternParts may stop counting beyond limit.
 func patternParts(text string, limit int) int {
 	classes := unicodeClassParts * (strings.Count(text, `\p`) + strings.Count(text, `\P`))
-	if classes > limit {
+	if classes > limit { // The parser would make all their tables.
 		return classes
 	}
 	pattern, err := syntax.Parse(text, syntax.Perl)
 	if err != nil {
 		return 0
 	}
-	return classes + partsOf(pattern)
+	return partsOf(pattern)
 }
 
 // partsOf estimates the instructions that a pattern is compiled to. The parser has bounded the product of its counts.
@@ -30,7 +30,7 @@ func partsOf(pattern *syntax.Regexp) int {
 	if pattern.Op == syntax.OpLiteral {
 		return len(pattern.Rune)
 	}
-	inner := 0
+	inner := len(pattern.Rune) / runesPerPart
 	for _, sub := range pattern.Sub {
 		inner += partsOf(sub)
 	}

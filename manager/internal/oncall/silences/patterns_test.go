@@ -15,6 +15,8 @@ func TestOnlyNewPatternsAreBounded(t *testing.T) {
 		`gw-[0-9a-f]{8}-\d{1,3}`:      true,
 		strings.Repeat("(a|b*)", 160): true,
 		"(?:ab){1000}":                true,
+		`\pL+-\pL{1,8}`:               true,
+		`\pL{100}`:                    false,
 		"(?:abc){1000}":               false,
 		"(?:(?:abc){30}){30}":         false,
 		"(?:" + strings.Repeat("[a-z]b", 150) + "){1000,}": false,
