@@ -69,8 +69,13 @@ func (s *Store) endQuery() { s.life.RUnlock() }
 func (s *Store) blocksOf(ctx context.Context, ids []pcommon.TraceID, w timeHint, maxSpans int) (blocks [][]*block.Block, ok bool, err error) {
 	// Read memory first, so that a block on its way to disk is found at least once.
 	blocks = make([][]*block.Block, len(ids))
-	for i, id := range ids {
-		blocks[i] = s.fromMemory(func(b *block.Block) bool { return w.overlaps(b.Starts()) && b.HasTrace(id) }, func(b *block.Block) *block.Block { return b.Pick(id) })
+	hasAny := func(b *block.Block) bool { return w.overlaps(b.Starts()) && slices.ContainsFunc(ids, b.HasTrace) }
+	for _, b := range s.fromMemory(hasAny, func(b *block.Block) *block.Block { return b.Pick(ids...) }) {
+		for i, id := range ids {
+			if b.HasTrace(id) {
+				blocks[i] = append(blocks[i], b)
+			}
+		}
 	}
 	places, err := s.locate(ctx, ids, w)
 	if err != nil {

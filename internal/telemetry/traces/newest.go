@@ -3,7 +3,6 @@ package traces
 import (
 	"bytes"
 	"cmp"
-	"maps"
 	"slices"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
@@ -60,9 +59,25 @@ func (n *newest) trim() {
 }
 
 func (n *newest) sorted() []pcommon.TraceID {
-	return slices.SortedFunc(maps.Keys(n.starts), func(a, b pcommon.TraceID) int {
-		return cmp.Or(cmp.Compare(n.starts[b], n.starts[a]), bytes.Compare(a[:], b[:]))
+	type trace struct {
+		id    pcommon.TraceID
+		start uint64
+	}
+	all := make([]trace, 0, len(n.starts))
+	for id, start := range n.starts {
+		all = append(all, trace{id, start})
+	}
+	slices.SortFunc(all, func(a, b trace) int {
+		if a.start != b.start {
+			return cmp.Compare(b.start, a.start)
+		}
+		return bytes.Compare(a.id[:], b.id[:])
 	})
+	ids := make([]pcommon.TraceID, len(all))
+	for i := range all {
+		ids[i] = all[i].id
+	}
+	return ids
 }
 
 func (n *newest) ids() []pcommon.TraceID {

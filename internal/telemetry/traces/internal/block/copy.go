@@ -79,11 +79,13 @@ func (c *copier) span(in *span) {
 	c.to.updateSummary(&s)
 }
 
-// Pick copies the spans of one trace into a block of their own.
-func (b *Block) Pick(id pcommon.TraceID) *Block {
+// Pick copies the spans of some traces into a block of their own.
+func (b *Block) Pick(ids ...pcommon.TraceID) *Block {
 	keep := make([]bool, len(b.traces))
-	if t, ok := b.findTrace(id); ok {
-		keep[t] = true
+	for _, id := range ids {
+		if t, ok := b.findTrace(id); ok {
+			keep[t] = true
+		}
 	}
 	out := New()
 	out.CopyTraces(b, keep)
