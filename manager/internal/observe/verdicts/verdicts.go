@@ -128,6 +128,9 @@ func Read(ctx context.Context, store tally.Store, subjects []Subject, edges []ti
 // Bad counts the requests that spend a budget.
 type Bad struct{ Failed, Slow uint64 }
 
+// Total returns all of them.
+func (b Bad) Total() uint64 { return b.Failed + b.Slow }
+
 // ReadBad is Read for the bad requests of one step. Without a latency, it reads a fraction of the rows.
 func ReadBad(ctx context.Context, store tally.Store, subject Subject, since, until time.Time) (Bad, error) {
 	r := newReading(store, []Subject{subject})

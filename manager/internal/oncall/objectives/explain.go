@@ -207,10 +207,11 @@ func (s *Service) chargeAmong(ctx context.Context, r storedRange, set setting, i
 	list := []api.BudgetExpense{}
 	for _, x := range all[:min(len(all), most)] {
 		// The span includes the step that begins at its end.
-		x.Bad, err = s.badBetween(ctx, set.subject(), timerange.Later(x.From, r.since), timerange.Earlier(x.To.Add(usage.Step), r.until))
+		bad, _, err := r.badBetween(ctx, set.subject(), timerange.Later(x.From, r.since), timerange.Earlier(x.To.Add(usage.Step), r.until))
 		if err != nil {
 			return nil, err
 		}
+		x.Bad = bad.Total()
 		x.settle()
 		x.Bad -= min(x.Bad, planned.of(x.ID))
 		if x.Bad > 0 && whole > 0 {

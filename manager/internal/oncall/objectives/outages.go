@@ -86,11 +86,15 @@ func (s *Service) countHarm(ctx context.Context, subject verdicts.Subject, e *ou
 	if e.Kind == api.IncidentNoTraffic {
 		return h, nil
 	}
+	r, err := s.storedRange(e.Since, time.Now())
+	if err != nil {
+		return h, err
+	}
 	var stored verdicts.Bad
 	hasDetail := true
 	for _, at := range placesOf(e, subject) {
 		for _, span := range within.Within(e.Spans.Hull().Widened(2 * tally.Step)) {
-			counts, resolution, err := s.countsBetween(ctx, at, span.Since, span.Until)
+			counts, resolution, err := r.badBetween(ctx, at, span.Since, span.Until)
 			if err != nil {
 				return h, err
 			}

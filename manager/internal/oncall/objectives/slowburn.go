@@ -107,11 +107,15 @@ func (s *Service) badWithin(ctx context.Context, o *api.Objective, spans timeran
 	}
 	set := setting{Group: o.Group, Name: o.Name, Latency: o.Latency}
 	for _, span := range spans {
-		bad, err := s.badBetween(ctx, set.subject(), span.Since, span.Until)
+		r, err := s.storedRange(span.Since, span.Until)
 		if err != nil {
 			return 0, err
 		}
-		n += bad
+		bad, _, err := r.badBetween(ctx, set.subject(), span.Since, span.Until)
+		if err != nil {
+			return 0, err
+		}
+		n += bad.Total()
 	}
 	return n, nil
 }

@@ -38,10 +38,14 @@ func (s *Service) storedRange(since, until time.Time) (storedRange, error) {
 		return r, errNoStore
 	}
 	r.store = inheritedHistory{store, s.o.Services().Heirs()}
+	return r.movedTo(since, until), nil
+}
+
+func (r storedRange) movedTo(since, until time.Time) storedRange {
 	r.since = r.align(since)
 	r.until = r.align(timerange.Earlier(until, time.Now().Add(tally.Step)))
-	r.until = timerange.Later(r.until, r.since.Add(store.Resolution(r.since))) // A range within one step stands for it.
-	return r, nil
+	r.until = timerange.Later(r.until, r.since.Add(r.store.Resolution(r.since))) // A range within one step stands for it.
+	return r
 }
 
 // reportedRange is storedRange, but moves an end to the nearest UTC day where only days are kept. A month east of UTC
@@ -274,24 +278,15 @@ func (j judged) budget(set setting) api.PeriodBudget {
 	return b
 }
 
-// badBetween counts the bad requests of the stored steps that overlap a range.
-func (s *Service) badBetween(ctx context.Context, subject verdicts.Subject, since, until time.Time) (uint64, error) {
-	counts, _, err := s.countsBetween(ctx, subject, since, until)
-	return counts.Failed + counts.Slow, err
-}
-
-// countsBetween returns the bad requests of the stored steps that overlap a range, and the length of the first of those.
-func (s *Service) countsBetween(ctx context.Context, subject verdicts.Subject, since, until time.Time) (c verdicts.Bad, resolution time.Duration, _ error) {
+// badBetween returns the bad requests of the stored steps that overlap another range, and the length of the first of those.
+func (r storedRange) badBetween(ctx context.Context, subject verdicts.Subject, since, until time.Time) (verdicts.Bad, time.Duration, error) {
 	if !since.Before(until) {
-		return c, tally.Step, nil
+		return verdicts.Bad{}, tally.Step, nil
 	}
-	r, err := s.storedRange(since, until)
-	if err != nil {
-		return c, 0, err
-	}
+	r = r.movedTo(since, until)
 	if r.until.Before(until) {
 		r.until = r.until.Add(r.store.Resolution(r.until))
 	}
-	c, err = verdicts.ReadBad(ctx, r.store, subject, r.since, r.until)
-	return c, r.store.Resolution(r.since), err
+	bad, err := verdicts.ReadBad(ctx, r.store, subject, r.since, r.until)
+	return bad, r.store.Resolution(r.since), err
 }
