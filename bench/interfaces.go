@@ -198,7 +198,8 @@ func (t team) playPresent(ctx context.Context, o options, s *server, running *sy
 	return sleep.For(ctx, stockInterval)
 }
 
-// configure gives a manager two revisions and a rollout, and gives each service an objective, a mark and some silences.
+// configure gives a manager two revisions and a rollout, and gives each service an objective, a mark, a deploy of a backend
+// and some silences.
 func (t team) configure(ctx context.Context, s *server) error {
 	const silences = 3
 
@@ -206,8 +207,10 @@ func (t team) configure(ctx context.Context, s *server) error {
 	if err != nil {
 		return err
 	}
-	for _, timeout := range []string{"2s", "3s"} {
-		created, err := admin.CreateRevision(ctx, binnacle.DefaultGroup, api.NewRevision{Config: t.configuration(timeout)})
+	first := api.NewRevision{Config: t.configuration("2s")}
+	first.Sources = &api.Sources{Main: "krakend.tmpl", Files: map[string]string{"krakend.tmpl": string(first.Config)}}
+	for _, revision := range []api.NewRevision{first, {Config: t.configuration("3s")}} {
+		created, err := admin.CreateRevision(ctx, binnacle.DefaultGroup, revision)
 		if err != nil {
 			return err
 		}
@@ -224,6 +227,10 @@ func (t team) configure(ctx context.Context, s *server) error {
 		}
 		target := api.MarkTarget{Service: name, Route: routeOf(first)}
 		if _, err := admin.SetMark(ctx, api.MarkSetting{MarkTarget: target, Level: "vital"}); err != nil {
+			return err
+		}
+		deploy := api.NewBackendDeploy{Backend: fmt.Sprintf("service-%d.internal", first%backends), Version: "2", Service: name}
+		if _, err := admin.RecordBackendDeploy(ctx, deploy); err != nil {
 			return err
 		}
 		for i := range silences {

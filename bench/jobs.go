@@ -36,7 +36,7 @@ type job struct {
 }
 
 // leftOut has the beginnings of the paths that are not timed: profiles, calls to other servers, and what needs a node.
-var leftOut = []string{"/debug/", "/grafana/", "/login/", "/v1/groups/{group}/previews/", "/v1/nodes/{id}/logs"}
+var leftOut = []string{"/debug/", "/grafana/", "/login/", "/v1/groups/{group}/previews/", "/v1/groups/{group}/quotas", "/v1/nodes/{id}/logs"}
 
 // movedViews only lead to other views.
 var movedViews = []string{"/endpoints", "/endpoint", "/consumers", "/consumer", "/backends", "/backends/{id}", "/matrix", "/alerts"}
@@ -52,7 +52,8 @@ var examples = map[string][]string{
 	"/v1/deploys/presence":       {"?service=krakend&since=1h"},
 	"/v1/groups/{group}/changes": {"?method=GET&route=/v1/things-0/{id}"},
 	"/v1/groups/{group}/diff":    {"?from=1&to=2"},
-	"/v1/groups/{group}/quotas":  {"?consumer=a"},
+	"/v1/groups/{group}/sources": {"?revision=1"},
+	"/v1/deploys":                {"?backends=true"},
 	"/v1/license/simulate":       {"?expire_in=0s"},
 	"/v1/incidents":              {"", "?since=30d", "?since=300d"},
 	"/v1/marks/trial":            {"?service=krakend&level=optional&route=/v1/things-1/:id"},
@@ -147,7 +148,7 @@ func (t team) fill(ctx context.Context, admin *api.Client, pattern string) (stri
 	if !hasID || strings.Contains(pattern, "{method}") {
 		return path, nil
 	}
-	lists := map[string]string{"/incidents": "/v1/incidents?since=30d", "/traces": "/v1/requests"}
+	lists := map[string]string{"/incidents": "/v1/incidents?since=30d", "/deploys": "/v1/deploys?backends=true", "/traces": "/v1/requests"}
 	list = strings.TrimPrefix(list, "/v1")
 	body, _, err := admin.Do(ctx, http.MethodGet, cmp.Or(lists[list], "/v1"+list), nil)
 	if err != nil {
@@ -194,7 +195,7 @@ func (t team) configuration(timeout string) []byte {
 
 	var endpoints []string
 	for e := range t.endpoints {
-		endpoints = append(endpoints, fmt.Sprintf(format, e, timeout, e%25))
+		endpoints = append(endpoints, fmt.Sprintf(format, e, timeout, e%backends))
 	}
 	return fmt.Appendf(nil, `{"version": 3, "endpoints": [%s]}`, strings.Join(endpoints, ",\n"))
 }

@@ -19,6 +19,8 @@ const (
 	stockInterval = 30 * time.Second
 	// failingShare of the requests get status 500.
 	failingShare = 0.001
+	// The endpoints call so many backends.
+	backends = 25
 )
 
 // The bounds of krakend-otel's histograms.
@@ -184,7 +186,7 @@ func (l layer) describe(attrs pcommon.Map, endpoint, status int) {
 	case proxyLayer, backendLayer:
 		put(attrs, "error", strconv.FormatBool(status != 200), "complete", strconv.FormatBool(status == 200))
 	case callLayer:
-		put(attrs, "server.address", fmt.Sprintf("service-%d.internal", endpoint%25))
+		put(attrs, "server.address", fmt.Sprintf("service-%d.internal", endpoint%backends))
 		attrs.PutInt("server.port", 80)
 		attrs.PutInt("http.response.status_code", int64(status))
 	}
