@@ -28,6 +28,7 @@ type Counter[K comparable] struct {
 	ofAttrSet []int32
 	ofSender  map[Slot]int32
 	groups    map[groupKey]*CounterGroup
+	arena     traffic.Arena
 	// Filled has the groups with rows in the last call to Count, and Exporting the sender keys with heartbeats.
 	Filled    []*CounterGroup
 	Exporting map[int32]bool
@@ -39,6 +40,10 @@ type CounterGroup struct {
 	groupKey
 	Layout *AttrSet
 	traffic.Accumulator[float64]
+
+	// explicit adds up rows with the bounds of explicitOf, because spreading them over seconds is the slow part.
+	explicit   traffic.Value
+	explicitOf *AttrSet
 }
 
 type groupKey struct {
@@ -233,6 +238,8 @@ func (c *Counter[K]) Count(edges ...int64) (err error) {
 			g.Add(&r.Packed, 1)
 		case c.unspread:
 			g.Count += float64(r.Count)
+		case !c.raw && s.Kind == KindExplicit && len(s.Bounds) > 0 && len(r.Buckets) > 0:
+			c.addExplicit(g, r, s)
 		case !c.raw:
 			AddDurations(&g.Accumulator, &r.Packed, s)
 		case SameLayout(g.Layout, s, c.selections[0].buckets):
@@ -241,7 +248,31 @@ func (c *Counter[K]) Count(edges ...int64) (err error) {
 			err = ErrMixed
 		}
 	})
+	for _, g := range c.Filled {
+		c.spreadExplicit(g)
+	}
 	return cmp.Or(err, scanErr)
+}
+
+func (c *Counter[K]) addExplicit(g *CounterGroup, r *Row, s *AttrSet) {
+	before := g.explicitOf
+	hasSameBounds := before == nil || before == s || before.Milliseconds == s.Milliseconds && SameLayout(before, s, true)
+	if !hasSameBounds {
+		c.spreadExplicit(g)
+	}
+	g.explicitOf = s
+	g.explicit.Add(&r.Packed, 1)
+}
+
+// spreadExplicit moves the explicit buckets of a group to its durations.
+func (c *Counter[K]) spreadExplicit(g *CounterGroup) {
+	if g.explicitOf == nil {
+		return
+	}
+	c.arena = c.arena[:0]
+	AddDurations(&g.Accumulator, new(c.arena.Pack(&g.explicit)), g.explicitOf)
+	g.explicit.Reset()
+	g.explicitOf = nil
 }
 
 // samplesPerGroup is what a group takes of Options.MaxSamples, since it has about the memory of that
