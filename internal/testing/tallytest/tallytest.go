@@ -136,6 +136,14 @@ func (s *Store) Created() time.Time {
 	return s.created
 }
 
+// SeenEndpoints implements tally.Store.
+func (s *Store) SeenEndpoints(context.Context) (seen []tally.Key, _ error) {
+	for k := range s.SeenKeys(tally.Responses) {
+		seen = append(seen, tally.Key{Group: k.Group, Method: k.Method, Route: k.Route})
+	}
+	return seen, nil
+}
+
 // Since is Created, because nothing expires.
 func (s *Store) Since() time.Time { return s.Created() }
 
