@@ -248,12 +248,12 @@ func (t team) configure(ctx context.Context, s *server) error {
 func timeJobs(ctx context.Context, o options, s *server, jobs []job) (map[string]cost, error) {
 	const quiet, looks = time.Second, 11
 
-	nothing := s.usedDuring(func() error { return nil })
-	var idling []cost
+	var idling, asking []cost
 	for range looks {
+		asking = append(asking, s.usedDuring(func() error { return nil }))
 		idling = append(idling, s.usedDuring(func() error { return sleep.For(ctx, quiet) }))
 	}
-	idle := medianCost(idling)
+	idle, nothing := medianCost(idling), medianCost(asking)
 	if err := cmp.Or(nothing.err, idle.err); err != nil {
 		return nil, err
 	}
