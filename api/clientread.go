@@ -250,9 +250,9 @@ func (c *Client) QueryWithWarnings(ctx context.Context, expr string, at time.Tim
 		at = time.Now()
 	}
 	unix := func(t time.Time) string { return strconv.FormatFloat(float64(t.UnixMilli())/1e3, 'f', 3, 64) }
-	path := "/prometheus/api/v1/query?"
+	path := "/prometheus/api/v1/query"
 	if step > 0 {
-		path = "/prometheus/api/v1/query_range?"
+		path = "/prometheus/api/v1/query_range"
 		q.Set("start", unix(at.Add(-length)))
 		q.Set("end", unix(at))
 		q.Set("step", strconv.FormatFloat(step.Seconds(), 'f', 3, 64))
@@ -266,7 +266,7 @@ func (c *Client) QueryWithWarnings(ctx context.Context, expr string, at time.Tim
 		} `json:"data"`
 		Warnings []string `json:"warnings"`
 	}
-	b, _, err := c.Do(ctx, http.MethodGet, path+q.Encode(), nil)
+	b, err := c.sendForm(ctx, path, q.Encode())
 	if err != nil {
 		return nil, nil, err
 	}
@@ -284,4 +284,16 @@ func (c *Client) QueryWithWarnings(ctx context.Context, expr string, at time.Tim
 		return nil, nil, fmt.Errorf("decode the %s in the response to %s: %w", answer.Data.Type, expr, err)
 	}
 	return out, answer.Warnings, nil
+}
+
+// sendForm asks by GET, or by POST if the form is too long for the header that managers and proxies accept.
+func (c *Client) sendForm(ctx context.Context, path, form string) ([]byte, error) {
+	const longestInURL = 4 << 10
+
+	if len(form) <= longestInURL {
+		b, _, err := c.Do(ctx, http.MethodGet, path+"?"+form, nil)
+		return b, err
+	}
+	b, _, err := c.exchange(ctx, http.MethodPost, path, raw(form), http.Header{"Content-Type": {"application/x-www-form-urlencoded"}})
+	return b, err
 }

@@ -142,6 +142,10 @@ func TestEachReaderHasALimit(t *testing.T) {
 			t.Errorf("%s: got exit code %d after %d MiB, and %.400q; want the refusal %q within %d MiB", r.line, code, most, out, r.refusal, r.most)
 		}
 	}
+	long := `count(up{job!~"` + strings.Repeat(`gw-0\\.example\\.org|`, 2000) + `x"}) or vector(0)`
+	if _, stderr, code := c.cli("query", long); code != 0 {
+		t.Errorf("a query of %d bytes: got exit code %d and %.200q; want an answer", len(long), code, stderr)
+	}
 	if most := peak.Of(c.manager.cmd.Process.Pid) >> 20; most == 0 || most > 2*refusing {
 		t.Errorf("the manager has peaked at %d MiB; want at most %d", most, 2*refusing)
 	}
