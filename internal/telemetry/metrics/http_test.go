@@ -168,7 +168,7 @@ func TestAPILimits(t *testing.T) {
 	if _, body := call(t, http.MethodGet, base+"label/i/values", url.Values{"limit": {"2"}}); strings.Count(body, `"0","1"]`) != 1 {
 		t.Errorf("two values asked for: %s", body)
 	}
-	if status, body := call(t, http.MethodGet, base+"query", url.Values{"query": {"g[1m]"}, "time": {seconds(now)}}); status != http.StatusUnprocessableEntity || !strings.Contains(body, "too many samples") {
+	if status, body := call(t, http.MethodGet, base+"query", url.Values{"query": {"g[1m]"}, "time": {seconds(now)}}); status != http.StatusUnprocessableEntity || !strings.Contains(body, "too many samples") || !strings.Contains(body, "the limit is") {
 		t.Errorf("a query over the sample limit: %d %s; want 422", status, body)
 	}
 

@@ -40,6 +40,7 @@ func TestAQueryBeyondTheLimitsIsRefused(t *testing.T) {
 		{query: `up{a=~"(?:` + strings.Repeat("[ab]x", 1500) + `){1000}"}`, refusal: "100,000 parts"},
 		{query: "up{a=~`" + strings.Repeat(`\pL`, 100_000) + "`}", refusal: "100,000 parts"},
 		{query: "up{a=~`\\pL{900}`,b=~`\\pL{900}`}", refusal: "100,000 parts"},
+		{query: `up{a=~"(gw-[a-z]{1000}){1000}"}`, refusal: "may be 1,000 at most"},
 		{query: `label_replace(up, "a", "b", "c", "(?:` + strings.Repeat("x", 1500) + `){1000}")`, refusal: "100,000 parts"},
 	} {
 		path, form := "query", url.Values{"query": {c.query}}

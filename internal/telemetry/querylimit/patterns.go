@@ -1,6 +1,7 @@
 package querylimit
 
 import (
+	"fmt"
 	"regexp/syntax"
 	"strings"
 )
@@ -11,6 +12,14 @@ const runesPerPart, unicodeClassParts = 16, 100
 // PatternExceeds reports whether a regular expression has more than limit parts with its counted repetitions
 // written out. A compiled part takes about 100 bytes. An invalid pattern is left to the compiler.
 func PatternExceeds(text string, limit int) bool { return patternParts(text, limit) > limit }
+
+// Explain adds the limit and a remedy to an error about the count of a repetition, which the parser only calls invalid.
+func Explain(err error) error {
+	if err == nil || !strings.Contains(err.Error(), string(syntax.ErrInvalidRepeatSize)) { // PromQL's parser keeps only the text.
+		return err
+	}
+	return fmt.Errorf("%w: a count, times the counts around it, may be 1,000 at most; use * or + in its place", err)
+}
 
 // patternParts may stop counting beyond limit.
 func patternParts(text string, limit int) int {

@@ -63,7 +63,8 @@ func (p limitedParser) ParseExpr(text string) (parser.Expr, error) {
 	if err := p.limits.checkText(text); err != nil {
 		return nil, err
 	}
-	return p.Parser.ParseExpr(text)
+	expr, err := p.Parser.ParseExpr(text)
+	return expr, Explain(err)
 }
 
 func (p limitedParser) ParseMetricSelectors(texts []string) ([][]*labels.Matcher, error) {

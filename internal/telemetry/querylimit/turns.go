@@ -2,6 +2,8 @@ package querylimit
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -9,6 +11,8 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/storage"
 	"golang.org/x/sync/semaphore"
+
+	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 // Turns is an engine whose large queries wait for each other.
@@ -75,6 +79,10 @@ type queryInTurn struct {
 // Exec implements promql.Query. The answer keeps its turn until Close.
 func (q *queryInTurn) Exec(ctx context.Context) *promql.Result {
 	res := q.evaluate(ctx)
+	if _, tooMany := errors.AsType[promql.ErrTooManySamples](res.Err); tooMany {
+		return &promql.Result{Err: fmt.Errorf("%w: the limit is %s; choose fewer series, a longer step or a shorter range, or give the manager more memory",
+			res.Err, words.Exact(q.turns.samples.size))}
+	}
 	if res.Err != nil {
 		return res
 	}

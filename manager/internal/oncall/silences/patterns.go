@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/internal/telemetry/querylimit"
 )
 
@@ -22,7 +23,7 @@ func (s *silence) compileNew() error {
 	for i, m := range s.Matchers[:min(len(s.Matchers), maxMatchers)] {
 		isPattern := strings.HasSuffix(m.Op, "~") && len(m.Value) <= maxText // compile refuses a longer one.
 		if isPattern && querylimit.PatternExceeds(m.Value, maxPatternSize) {
-			return fmt.Errorf("matcher %d: the pattern has more than %d parts with its repetitions written out: use * or + in place of a count", i+1, maxPatternSize)
+			return fmt.Errorf("matcher %d: the pattern has more than %s parts with its repetitions written out: use * or + in place of a count", i+1, words.Exact(maxPatternSize))
 		}
 	}
 	if err := s.compile(); err != nil {
@@ -42,7 +43,7 @@ func namerOf(value string, isPattern bool) (func(string) bool, error) {
 		return func(text string) bool { return text == value }, nil
 	}
 	if _, err := syntax.Parse(value, syntax.Perl|syntax.DotNL); err != nil {
-		return nil, err
+		return nil, querylimit.Explain(err)
 	}
 	compiled := sync.OnceValues(func() (*labels.FastRegexMatcher, error) { return labels.NewFastRegexMatcher(value) })
 	return func(text string) bool {

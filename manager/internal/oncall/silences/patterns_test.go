@@ -23,9 +23,13 @@ func TestOnlyNewPatternsAreBounded(t *testing.T) {
 	} {
 		matchers := []api.Matcher{{Name: "service", Value: "shop"}, {Name: "node", Op: "!~", Value: pattern}}
 		_, err := newSilence(api.SilenceRequest{Matchers: matchers, Duration: "1h", Reason: "work"}, time.Now())
-		if (err == nil) != fits || err != nil && !strings.Contains(err.Error(), "matcher 2: the pattern has more than 2000 parts") {
+		if (err == nil) != fits || err != nil && !strings.Contains(err.Error(), "matcher 2: the pattern has more than 2,000 parts") {
 			t.Errorf("%.40s: got %v; want it to fit: %t", pattern, err, fits)
 		}
+	}
+	nested := []api.Matcher{{Name: "node", Op: "=~", Value: "(gw-[0-9]{1000}){1000}"}}
+	if _, err := newSilence(api.SilenceRequest{Matchers: nested, Duration: "1h", Reason: "work"}, time.Now()); err == nil || !strings.Contains(err.Error(), "may be 1,000 at most") {
+		t.Errorf("nested counts: got %v; want the limit", err)
 	}
 	var stored silence
 	if err := json.Unmarshal([]byte(`{"matchers": [{"name": "node", "op": "=~", "value": "(?:abc){1000}"}]}`), &stored); err != nil {
