@@ -7,7 +7,6 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/report/words"
-	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 	"github.com/binnacle-project/binnacle/rollout/blob"
 )
 
@@ -40,7 +39,7 @@ func tooLarge(bytes int) error {
 
 func tooLargeConverted() error {
 	return problem(http.StatusRequestEntityTooLarge, "Configuration too large",
-		"the file stands for over %d MiB of JSON, and the limit is %d MiB: use fewer aliases or less nesting", krakendfile.MaxBytes>>20, blob.MaxBytes>>20)
+		"the file stands for more than %d MiB of JSON: use fewer aliases or less nesting", blob.MaxBytes>>20)
 }
 
 // faultsProblem is the problem of a configuration with faults.
