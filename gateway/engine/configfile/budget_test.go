@@ -1,6 +1,7 @@
 package configfile
 
 import (
+	"runtime"
 	"runtime/metrics"
 	"strings"
 	"testing"
@@ -44,6 +45,7 @@ func TestARunawayTemplateIsEnded(t *testing.T) {
 		if strings.HasPrefix(want, "exceeds") { // The buffer of the result is on the heap too.
 			within.heap = renderLimits.heap
 		}
+		runtime.GC() // The budget bounds the growth of the heap, so the garbage of the case before would add to it.
 		if _, err := renderWithin(within, text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.90s: got %.200v; want %q", text, err, want)
 		}
