@@ -196,6 +196,7 @@ func FuzzConversion(f *testing.F) {
 	f.Add(".yaml", []byte("a: &a [x, x]\nb: &b [*a, *a, *a]\nc: &c {<<: {x: *b}, y: *b}\nd: [*c, *c]"))
 	f.Add(".toml", []byte("a = [[[{b.c = [[1]]}]]]"))
 	f.Add(".toml", []byte("a.b = 1\n[a]\nb = 2"))
+	f.Add(".toml", []byte(""))
 	f.Fuzz(func(t *testing.T, ext string, raw []byte) {
 		if ext != ".yaml" && ext != ".toml" {
 			return
@@ -209,6 +210,12 @@ func FuzzConversion(f *testing.F) {
 		}
 		if err != nil {
 			return // refusing is fine
+		}
+		if strings.TrimSpace(string(s.JSON)) == "" { // A blank file is not converted.
+			if krakendfile.CheckSyntax(s.JSON) == nil {
+				t.Fatalf("NewSource(%q): the blank result passes as valid", raw)
+			}
+			return
 		}
 		var doc map[string]any
 		if err := json.Unmarshal(s.JSON, &doc); err != nil {
