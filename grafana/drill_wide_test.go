@@ -167,7 +167,7 @@ func playWide(t *testing.T, o metrics.Options) (requests int) {
 		t.Fatal(err)
 	}
 	defer store.Close()
-	live, err := activity.Open(activity.Options{Rollups: activity.OnStore(store, nil)})
+	live, err := activity.Open(store, activity.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -182,7 +182,6 @@ func playWide(t *testing.T, o metrics.Options) (requests int) {
 			if rejected, why, err := store.WriteMetrics(ctx, from, m); rejected > 0 || err != nil {
 				t.Errorf("%d points of %s were rejected: %s, %v", rejected, from.Node, why, err)
 			}
-			live.WriteMetrics(ctx, from, m)
 			return otlp.Result{}, nil
 		},
 	}})

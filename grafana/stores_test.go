@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -41,48 +42,72 @@ import (
 
 // A receiver is the telemetry of a manager.
 type receiver struct {
+	// Store answers queries.
 	*metrics.Store
-	live *activity.Aggregator
-	dir  string
-	stop func()
+	// counts is the store that the live activity follows.
+	counts *metrics.Store
+	live   *activity.Aggregator
+	dir    string
+	stop   func()
 }
 
-func (r *receiver) start(t *testing.T, history time.Duration) {
-	var err error
+const history = 400 * 24 * time.Hour
+
+func (r *receiver) open(t *testing.T, folder string, o metrics.Options) *metrics.Store {
 	r.dir = cmp.Or(r.dir, t.TempDir())
-	if r.Store, err = metrics.Open(metrics.Options{Dir: filepath.Join(r.dir, "metrics"), History: history, Log: testkit.LogAt(t, slog.LevelWarn)}); err != nil {
+	o.Dir = filepath.Join(r.dir, folder)
+	o.Log = testkit.LogAt(t, slog.LevelWarn)
+	s, err := metrics.Open(o)
+	if err != nil {
 		t.Fatal(err)
 	}
-	if r.live, err = activity.Open(activity.Options{Dir: filepath.Join(r.dir, "activity"), Rollups: activity.OnStore(r.Store, nil)}); err != nil {
+	return s
+}
+
+// start starts a manager with its embedded stores.
+func (r *receiver) start(t *testing.T) {
+	r.Store = r.open(t, "metrics", metrics.Options{History: history})
+	r.counts = r.Store
+	r.run(t, nil)
+}
+
+// startWithEngine starts a manager that keeps only counts, and leaves all series to a plain TSDB.
+func (r *receiver) startWithEngine(t *testing.T) {
+	r.Store = r.open(t, "metrics", metrics.Options{})
+	r.counts = r.open(t, "counts", metrics.Options{History: history, Discard: true})
+	r.run(t, activity.Engine(r.Store))
+}
+
+func (r *receiver) run(t *testing.T, to activity.Rollups) {
+	var err error
+	if r.live, err = activity.Open(r.counts, activity.Options{Rollups: to}); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { _ = r.live.Run(ctx) })
-	if db, ok := r.Traffic().(interface{ Run(context.Context) }); ok {
-		running.Go(func() { db.Run(ctx) })
-	}
+	running.Go(func() { r.counts.Traffic().(interface{ Run(context.Context) }).Run(ctx) })
 	r.stop = func() {
 		cancel()
 		running.Wait()
-		if r.Close() != nil {
-			t.Error(r.Close())
+		if err := errors.Join(r.counts.Close(), r.Close()); err != nil {
+			t.Error(err)
 		}
 	}
 }
 
-// TestBothStores gives the exports of the reference fleet to a manager with only the TSDB, to one
-// with the store of traffic, and to one that is upgraded while the nodes spool. All must answer
+// TestBothStores gives the exports of the reference fleet to a manager with a plain TSDB as its engine, to one
+// with the store of traffic, and to one that takes over such a TSDB while the nodes spool. All must answer
 // the dashboards, the alert rules and the manual's recipes alike. Package manager/internal/truth
 // compares the counts of the second one with the clients' log.
 func TestBothStores(t *testing.T) {
 	vm.NewSet().NewSummary("first") // The first one starts a goroutine without end, which must not be in a bubble.
 	synctest.Test(t, func(t *testing.T) {
 		var old, current, upgraded receiver
-		const history, length = 400 * 24 * time.Hour, 24 * time.Minute
-		old.start(t, 0)
-		current.start(t, history)
-		upgraded.start(t, 0)
+		const length = 24 * time.Minute
+		old.startWithEngine(t)
+		current.start(t)
+		upgraded.startWithEngine(t)
 		defer func() { old.stop(); current.stop(); upgraded.stop() }()
 
 		f := reference.New(3, reference.Size{Nodes: 3, Endpoints: 40, Backends: 6, Callers: 8, Rate: 8})
@@ -96,10 +121,11 @@ func TestBothStores(t *testing.T) {
 				for _, r := range []*receiver{&old, &current, &upgraded} {
 					var m wire.Metrics
 					err = cmp.Or(err, m.Read(body, wire.Limits{Elements: 1 << 30, Attributes: 1 << 30, Depth: 100}))
-					if rejected, why, err := r.WriteMetrics(context.WithoutCancel(ctx), from, &m); rejected > 0 || err != nil {
-						t.Errorf("%d points of %s were rejected: %s, %v", rejected, from.Node, why, err)
+					for _, s := range slices.Compact([]*metrics.Store{r.Store, r.counts}) {
+						if rejected, why, err := s.WriteMetrics(context.WithoutCancel(ctx), from, &m); rejected > 0 || err != nil {
+							t.Errorf("%d points of %s were rejected: %s, %v", rejected, from.Node, why, err)
+						}
 					}
-					r.live.WriteMetrics(ctx, from, &m)
 				}
 				return otlp.Result{}, err
 			}},
@@ -123,9 +149,9 @@ func TestBothStores(t *testing.T) {
 				nodes.SetOutage(node, true)
 				time.Sleep(47 * time.Second)
 			}
-			for r, history := range map[*receiver]time.Duration{&old: 0, &current: history, &upgraded: history} {
+			for _, r := range []*receiver{&current, &upgraded} {
 				r.stop()
-				r.start(t, history)
+				r.start(t)
 			}
 			time.Sleep(time.Minute)
 			for node := range f.Nodes {

@@ -210,11 +210,11 @@ func (m *Manager) takesSparse() bool {
 	return !m.remotes.getMetrics
 }
 
-// rollups returns where the live activity writes its roll-ups. The embedded store computes its own.
+// rollups returns where the live activity writes its roll-ups, or nil. The embedded store computes its own.
 func (m *Manager) rollups() activity.Rollups {
-	local, r := activity.OnStore(m.metrics, m.opts.Log), &m.remotes
+	r := &m.remotes
 	if r.metrics == nil {
-		return local
+		return nil
 	}
 	return remote.NewRollups(remote.RollupOptions{
 		Writer: r.writer, SentUntil: r.metrics.RollupsSentUntil, Leads: m.store.Leads, Alone: func() bool { return !m.group.HasPeers() },

@@ -32,7 +32,7 @@ func TestReportAddsUp(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer store.Close()
-		rollups, err := activity.Open(activity.Options{Rollups: activity.OnStore(store, log), Log: log})
+		rollups, err := activity.Open(store, activity.Options{Log: log})
 		if err != nil {
 			t.Fatal(err)
 		}

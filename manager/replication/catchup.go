@@ -17,14 +17,14 @@ const (
 	catchUpPatience = 2 * time.Second
 )
 
-// catchUp replays all logs from the checkpoint of the activity on, merged by time
+// catchUp replays all logs from where the stores end, merged by time
 // and with the activity's clock set to that time. It then comes out as if
 // the manager had not been away. It returns early, still catching up, if ctx ends.
 func (r *Replicator) catchUp(ctx context.Context) {
 	began := time.Now()
 	replay := r.stores.Activity.Replay(ctx)
 	defer replay.End()
-	own := r.newReader(r.o.Group.Self(), r.cursor(r.self).Counted)
+	own := r.newReader(r.o.Group.Self(), r.cursor(r.self).Stored)
 	readers := append(r.answeringPeers(ctx), own)
 	frames := 0
 	for len(readers) > 0 && ctx.Err() == nil {
@@ -75,7 +75,7 @@ func (r *Replicator) answeringPeers(ctx context.Context) []*reader {
 	var wg sync.WaitGroup
 	for i, p := range peers {
 		wg.Go(func() {
-			if rd := r.newReader(p, r.cursor(p.ID).Counted); rd.fetchPatiently(ctx) {
+			if rd := r.newReader(p, r.cursor(p.ID).Stored); rd.fetchPatiently(ctx) {
 				readers[i] = rd
 			}
 		})

@@ -173,7 +173,7 @@ func (m *member) start() {
 	c.must(err)
 	s.Traces, err = traces.Open(traces.Options{Dir: filepath.Join(m.dataDir, tracesDir), Damaged: damaged, Log: log})
 	c.must(err)
-	s.Activity, err = activity.Open(activity.Options{Dir: filepath.Join(m.dataDir, activityDir), Rollups: activity.OnStore(s.Metrics, log), Damaged: damaged, Log: log})
+	s.Activity, err = activity.Open(s.Metrics, activity.Options{Dir: filepath.Join(m.dataDir, activityDir), Damaged: damaged, Log: log})
 	c.must(err)
 	m.usage, err = consumers.Open(consumers.Options{Dir: filepath.Join(m.dataDir, usageDir), Retention: time.Hour, Unreplicated: r.UsageMissingSince, HasPeers: func() bool { return len(m.Peers()) > 0 }, Damaged: damaged, Log: log})
 	c.must(err)
@@ -210,7 +210,6 @@ func (m *member) sink(s Stores) otlp.Sink {
 				return r, otlp.Retry(errors.New("the disk is full"), time.Second)
 			}
 			r.Rejected, r.Message, err = s.Metrics.WriteMetrics(ctx, o, md)
-			s.Activity.WriteMetrics(ctx, o, md)
 			return r, err
 		},
 		Traces: func(ctx context.Context, o binnacle.Origin, td *wire.Traces) (r otlp.Result, err error) {

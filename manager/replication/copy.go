@@ -79,15 +79,11 @@ func (r *Replicator) serveCopy(w http.ResponseWriter, req *http.Request) error {
 	return nil
 }
 
-// snapshot fills dir as a crash would leave it: the progress is older than the
-// checkpoint of the activity, and that is older than the stores. Catching up mends it.
+// snapshot fills dir as a crash would leave it: the progress is older than the stores. Catching up mends it.
 func (r *Replicator) snapshot(ctx context.Context, dir string) error {
-	p := r.currentProgress()
-	for id, c := range p.Cursors {
-		c.Counted = c.Stored
-		p.Cursors[id] = c
-	}
-	if err := r.stores.Activity.Snapshot(ctx, filepath.Join(dir, activityDir)); err != nil {
+	p := r.progressToSave()
+	// The folder of the activity is empty, and replaces any checkpoint of an older version.
+	if err := errors.Join(r.stores.Activity.SaveState(), os.MkdirAll(filepath.Join(dir, activityDir), 0o700)); err != nil {
 		return err
 	}
 	if err := r.stores.Traces.Snapshot(ctx, filepath.Join(dir, tracesDir)); err != nil {

@@ -18,8 +18,6 @@ const (
 	// saveInterval is how often progress is saved. After a crash the stores get that
 	// much a second time.
 	saveInterval = 5 * time.Second
-	// maxMarks bounds how far logs are kept for an activity that writes no checkpoints.
-	maxMarks = 120
 )
 
 // progress says what the stores hold. It is saved beside them and copied with them.
@@ -31,10 +29,10 @@ type progress struct {
 
 // cursor is how far one log was read. Its times are by the clock of the log's manager.
 type cursor struct {
-	// Stored is the position up to which the stores have the log, and Counted the one
-	// up to which the checkpoint of the activity has it.
-	Stored  diskqueue.Position `json:"stored"`
-	Counted diskqueue.Position `json:"counted"`
+	// Stored is the position up to which the stores have the log, and Synced the one up to which they have it on
+	// disk. The log is kept from there on.
+	Stored diskqueue.Position `json:"stored"`
+	Synced diskqueue.Position `json:"counted"`
 	reach
 	// Known is the furthest that any peer has read.
 	Known reach `json:"known"`
@@ -46,12 +44,6 @@ type cursor struct {
 type reach struct {
 	Frame   uint64    `json:"frame"`
 	Through time.Time `json:"through"`
-}
-
-// mark remembers the cursors of a moment until the activity has a later checkpoint.
-type mark struct {
-	time    time.Time
-	cursors map[string]cursor
 }
 
 func (r *Replicator) cursor(id string) cursor {
@@ -97,6 +89,16 @@ func (r *Replicator) currentProgress() progress {
 	return progress{r.clockLocked(), maps.Clone(r.progress.Cursors), r.retained(r.progress.Holes, r.countsRetention())}
 }
 
+// progressToSave returns the progress as it will be once the stores are on disk.
+func (r *Replicator) progressToSave() progress {
+	p := r.currentProgress()
+	for id, c := range p.Cursors {
+		c.Synced = c.Stored
+		p.Cursors[id] = c
+	}
+	return p
+}
+
 func (r *Replicator) saveRegularly(ctx context.Context) {
 	for sleep.For(ctx, saveInterval) == nil {
 		if r.own.on.Load() {
@@ -109,39 +111,20 @@ func (r *Replicator) saveRegularly(ctx context.Context) {
 
 // save writes the progress once the stores have it on disk, and trims the log.
 func (r *Replicator) save(ctx context.Context) {
-	p := r.currentProgress()
-	if counted := r.countedCursors(p); counted != nil {
-		for id, c := range p.Cursors {
-			c.Counted = counted[id].Stored
-			p.Cursors[id] = c
-		}
-	}
+	p := r.progressToSave()
 	err := errors.Join(r.stores.Traces.Sync(ctx), r.stores.Metrics.Sync(), r.stores.Usage.Sync())
 	if err == nil {
 		err = writeProgress(r.dir, p)
 	}
 	if err == nil {
 		for id, saved := range p.Cursors {
-			r.updateCursor(id, func(c *cursor) { c.Counted = saved.Counted })
+			r.updateCursor(id, func(c *cursor) { c.Synced = saved.Synced })
 		}
 	}
-	err = errors.Join(err, r.own.trim(r.cursor(r.self).Counted, r.o.Group.Peers()))
+	err = errors.Join(err, r.own.trim(r.cursor(r.self).Synced, r.o.Group.Peers()))
 	if err != nil && !errors.Is(err, context.Canceled) {
 		r.log.Warn("could not save the replication progress; some data will be fetched again after a restart", "err", err)
 	}
-}
-
-// countedCursors marks p, and returns the newest marked cursors that the checkpoint
-// of the activity covers, or nil.
-func (r *Replicator) countedCursors(p progress) (counted map[string]cursor) {
-	checkpoint := r.stores.Activity.CheckpointTime()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.marks = append(r.marks, mark{p.Time, p.Cursors})
-	for len(r.marks) > maxMarks || len(r.marks) > 0 && r.marks[0].time.Before(checkpoint) {
-		counted, r.marks = r.marks[0].cursors, r.marks[1:]
-	}
-	return counted
 }
 
 func writeProgress(dir string, p progress) error {

@@ -64,7 +64,7 @@ func (rd *reader) fetch(ctx context.Context, wait bool) (err error) {
 	if rd.peer.ID == rd.r.self {
 		b, _, err = rd.r.own.read(rd.at)
 	} else {
-		position := readerPosition{From: rd.at, Keep: rd.r.cursor(rd.peer.ID).Counted, DropsSpans: rd.r.o.DropsSpans}
+		position := readerPosition{From: rd.at, Keep: rd.r.cursor(rd.peer.ID).Synced, DropsSpans: rd.r.o.DropsSpans}
 		b, received, err = rd.r.fetchPage(ctx, rd.peer, logRequest{rd.r.self, position, wait})
 	}
 	if err != nil {
@@ -104,10 +104,8 @@ func (rd *reader) applyPage(ctx context.Context) {
 func (rd *reader) applyFrame(ctx context.Context) {
 	r, f := rd.r, rd.page.frames[0]
 	before, written := r.cursor(rd.peer.ID), rd.page.localTime(f)
-	entries, err := rd.unpack(f.frame)
-	if f.next.Compare(before.Stored) <= 0 {
-		rd.recount(ctx, entries)
-	} else {
+	if isNew := f.next.Compare(before.Stored) > 0; isNew {
+		entries, err := rd.unpack(f.frame)
 		for _, e := range entries {
 			err = errors.Join(err, rd.storePatiently(ctx, e, written))
 		}
@@ -129,17 +127,6 @@ func (rd *reader) unpack(f frame) (_ []entry, err error) {
 		return nil, err
 	}
 	return decodeEntries(rd.buf)
-}
-
-// recount gives the activity what the stores have and its checkpoint lacks.
-func (rd *reader) recount(ctx context.Context, entries []entry) {
-	var err error // reported when the frame was stored
-	defer recoverStore(&err)
-	for _, e := range entries {
-		if e.kind == kindMetrics && rd.metrics.Read(e.body, unlimited) == nil {
-			rd.r.stores.Activity.WriteMetrics(ctx, e.origin, &rd.metrics)
-		}
-	}
 }
 
 // storePatiently waits for a store that cannot take an entry now, as with a full disk.

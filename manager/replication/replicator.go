@@ -116,7 +116,6 @@ type Replicator struct {
 
 	mu       sync.Mutex // guards what follows
 	progress progress
-	marks    []mark
 	replayed time.Time            // how far catching up has come
 	peers    map[string]*follower // by ID
 	started  time.Time            // when Run began

@@ -7,7 +7,6 @@ import (
 	vm "github.com/VictoriaMetrics/metrics"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/storage/damage"
 )
@@ -16,12 +15,11 @@ import (
 // are a PromQL query over the roll-ups.
 var Windows = []time.Duration{30 * time.Second, time.Minute, 5 * time.Minute, time.Hour}
 
-// Options sets up an Aggregator. The zero value works in memory alone.
+// Options sets up an Aggregator. All fields are optional.
 type Options struct {
-	// Rollups gets the roll-ups as series; see OnStore. If it is nil, none are written.
+	// Rollups gets the roll-ups as series, for a remote engine. The embedded store computes its own.
 	Rollups Rollups
-	// Dir has the counts, so that requests_total goes on over restarts. If the Aggregator follows a
-	// store, it has only the checkpoint of an older version. It may be empty.
+	// Dir may have the checkpoint of an older version.
 	Dir string
 	// MaxStreams bounds the streams that are counted without being series of the store of traffic
 	// (default 1,000,000). A stream is one set of attributes of one process.
@@ -34,25 +32,15 @@ type Options struct {
 	// Damaged receives the report of a damaged checkpoint. If it is nil, the damage
 	// is only logged.
 	Damaged damage.Reporter
-	// Readmissions may be nil.
-	Readmissions Readmissions
 	// Expected reports whether a node that has fallen silent may still be serving, and so deliver
 	// that time later. If it is nil, all may. It is called with the store of traffic locked.
 	Expected func(binnacle.NodeID) bool
-	// Declared names the services that count as gateways. It may be nil, and a followed store has its own.
-	Declared dialect.Declared
 	// Observe gets what each export of a gateway adds to the count, and must keep no reference to it.
 	// It is called with the Aggregator and the store of traffic locked, and may be nil.
 	Observe func(*tally.Export)
 
 	Log     *slog.Logger
 	Metrics *vm.Set
-}
-
-// Readmissions knows the nodes that were forgotten while they ran, and came back.
-type Readmissions interface {
-	// ReadmittedAt returns when such a node got its new ID, or the zero time.
-	ReadmittedAt(binnacle.NodeID) time.Time
 }
 
 // Endpoint keys the endpoints of a group. Route is the template in KrakenD's

@@ -13,10 +13,7 @@ import (
 // backends services, for some intervals, and returns the aggregator.
 func fleet(b *testing.B, nodes, backends, perNode, intervals int) (*Aggregator, func(node int) pmetric.Metrics) {
 	b.Helper()
-	a, err := Open(Options{})
-	if err != nil {
-		b.Fatal(err)
-	}
+	a := open(b, Options{})
 	now := time.Now().Add(-time.Duration(intervals) * 10 * time.Second)
 	a.in.now = func() time.Time { return now }
 	fake := make([]*fakeNode, nodes)

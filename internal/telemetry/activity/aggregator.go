@@ -3,7 +3,6 @@ package activity
 import (
 	"cmp"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -18,11 +17,10 @@ type Aggregator struct {
 	in       ingest   // adds increases to the tables
 	readings readings // what readers get
 
-	counter    *metrics.Counter           // nil unless db is its own
-	old        atomic.Pointer[checkpoint] // whose streams counter continues, or nil
-	discarding *metrics.Store             // the store that it follows, if that continues the streams of a checkpoint
-	synced     atomic.Int64               // see CheckpointTime; Unix ns
-	warnedOf   uint64                     // points over the limits
+	store *metrics.Store
+	// continuesCounts says that the store continues the streams of an older version's checkpoint.
+	continuesCounts bool
+	warnedOf        uint64 // points over the limits
 }
 
 // SetBake says whether a group is in a bake: its written roll-ups then have a sample

@@ -132,6 +132,9 @@ func TestWindowIsExact(t *testing.T) {
 	})
 }
 
+// spoolsEndWithin is longer than the store waits for the exports that a node has left out.
+const spoolsEndWithin = 2 * time.Minute
+
 // TestTwiceLateAndOutOfOrder feeds the same exports in ways that networks and
 // spools do: the total is what happened.
 func TestTwiceLateAndOutOfOrder(t *testing.T) {
@@ -139,6 +142,7 @@ func TestTwiceLateAndOutOfOrder(t *testing.T) {
 		t.Run(form, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				a := open(t, Options{})
+				run(t, a)
 				n := newFakeNode("n1")
 				n.form = form
 				o := managed("n1", "default", 1)
@@ -151,8 +155,8 @@ func TestTwiceLateAndOutOfOrder(t *testing.T) {
 				for _, i := range []int{0, 0, 1, 2, 1, 3, 3, 5, 4, 5} {
 					feed(t, a, o, exports[i])
 				}
-				step()
-				act := a.Nodes(time.Minute)["n1"]
+				testkit.Step(spoolsEndWithin)
+				act := a.Nodes(5 * time.Minute)["n1"]
 				if total(act) != 60 || requests(act) != 60 {
 					t.Errorf("got %+v; want 60 requests and 60 in total", act)
 				}
@@ -192,32 +196,28 @@ func TestProcessRestart(t *testing.T) {
 	})
 }
 
-// TestOutage: what a node did while nobody heard of it must not show as a burst.
+// TestOutage: what a node did while nobody heard of it must not show as a burst, also if its spool is lost.
 func TestOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		roll := &memRollups{}
-		a := open(t, Options{Rollups: roll})
-		o := managed("n1", "default", 1)
+		a := open(t, Options{Rollups: &memRollups{}})
+		run(t, a)
 		n := newFakeNode("n1")
+		serve := func(d time.Duration, requests int) {
+			testkit.Step(d)
+			n.serve("/a", 200, requests, 0.01)
+			feed(t, a, managed("n1", "default", 1), n.export(time.Now()))
+		}
 		for range 3 {
-			testkit.Step(10 * time.Second)
-			n.serve("/a", 200, 10, 0.01)
-			feed(t, a, o, n.export(time.Now()))
+			serve(10*time.Second, 10)
 		}
-		testkit.Step(10 * time.Minute)
-		n.serve("/a", 200, 5000, 0.01)
-		feed(t, a, o, n.export(time.Now()))
-		step()
-		got := a.Nodes(time.Minute)["n1"]
-		if total(got) != 5030 || requests(got) < 495 || requests(got) > 505 {
-			t.Errorf("after an outage: got %+v; want about 500 of 5030", got)
+		serve(10*time.Minute, 5000)
+		for range spoolsEndWithin / (10 * time.Second) {
+			serve(10*time.Second, 1)
 		}
-		testkit.Step(8 * time.Second)
-		n.serve("/a", 200, 7, 0.01)
-		feed(t, a, o, n.export(time.Now()))
 		step()
-		if got := a.Nodes(time.Minute)["n1"]; total(got) != 5037 || requests(got) < 420 || requests(got) > 428 {
-			t.Errorf("going on: got %+v; want about 424 of 5037", got)
+		// The window has three of the ten minutes.
+		if got := a.Nodes(5 * time.Minute)["n1"]; total(got) != 5042 || requests(got) < 1507 || requests(got) > 1517 {
+			t.Errorf("got %+v; want about 1512 of 5042", got)
 		}
 	})
 }

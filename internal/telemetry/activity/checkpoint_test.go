@@ -34,7 +34,7 @@ func TestNewerCheckpoint(t *testing.T) {
 	if err := os.WriteFile(path, newer, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Open(Options{Dir: dir}); !errors.Is(err, format.ErrNewer) {
+	if _, err := Open(openStore(t, countsIn(dir)), Options{Dir: dir}); !errors.Is(err, format.ErrNewer) {
 		t.Errorf("Open: %v; want ErrNewer", err)
 	}
 	if _, err := os.Stat(path); err != nil {

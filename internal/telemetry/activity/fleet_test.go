@@ -1,13 +1,14 @@
 package activity
 
 import (
-	"context"
+	"cmp"
 	"fmt"
 	"log/slog"
 	"math"
 	"net/netip"
 	"path/filepath"
-	"sync"
+	"regexp"
+	"slices"
 	"testing"
 	"time"
 
@@ -16,7 +17,6 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
-	"github.com/binnacle-project/binnacle/internal/telemetry/internal/traffic/rowstore"
 	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
@@ -94,20 +94,20 @@ func (n *steadyNode) export(now time.Time) pmetric.Metrics {
 
 // steadyFleet is a manager with a real store, and nodes. It runs in a bubble.
 type steadyFleet struct {
-	t       *testing.T
-	history time.Duration // without one, the roll-ups are written
-	dir     string
-	store   *metrics.Store // nil while the manager is away
-	a       *Aggregator
-	stop    func()
-	nodes   []*steadyNode
-	spool   []func() // what agents keep for the manager
+	t      *testing.T
+	engine *metrics.Store // gets the roll-ups as series; nil leaves them to the views
+	dir    string
+	store  *metrics.Store // nil while the manager is away
+	a      *Aggregator
+	stop   func()
+	terms  []time.Time // when each has begun at the engine
+	nodes  []*steadyNode
+	spool  []func() // what agents keep for the manager
 }
 
-const history = 400 * 24 * time.Hour
-
-func newSteadyFleet(t *testing.T, history time.Duration) *steadyFleet {
-	f := &steadyFleet{t: t, history: history, dir: t.TempDir()}
+// newSteadyFleet starts a manager. engine may be nil.
+func newSteadyFleet(t *testing.T, engine *metrics.Store) *steadyFleet {
+	f := &steadyFleet{t: t, engine: engine, dir: t.TempDir()}
 	f.start()
 	return f
 }
@@ -120,28 +120,20 @@ func (f *steadyFleet) add(rate int, first time.Duration) *steadyNode {
 }
 
 func (f *steadyFleet) start() {
-	log := testkit.LogAt(f.t, slog.LevelWarn)
-	store, err := metrics.Open(metrics.Options{Dir: filepath.Join(f.dir, "metrics"), History: f.history, Log: log})
-	if err != nil {
-		f.t.Fatal(err)
+	stored := countsIn(f.dir)
+	o := Options{Dir: filepath.Join(f.dir, "activity"), Log: testkit.LogAt(f.t, slog.LevelWarn)}
+	stored.Discard = f.engine != nil
+	if f.engine != nil {
+		o.Rollups = newTerm(Engine(f.engine))
+		f.terms = append(f.terms, time.Now())
 	}
-	f.store, f.a = store, open(f.t, Options{Dir: filepath.Join(f.dir, "activity"), Rollups: OnStore(store, log), Log: log})
-	ctx, cancel := context.WithCancel(f.t.Context())
-	var running sync.WaitGroup
-	if db, ok := store.Traffic().(*rowstore.DB); ok {
-		running.Go(func() { db.Run(ctx) })
-	}
+	f.store = openStore(f.t, stored)
+	f.a = openOn(f.t, f.store, o)
 	stop := run(f.t, f.a)
-	f.stop = sync.OnceFunc(func() {
+	f.stop = func() {
 		stop()
-		cancel()
-		running.Wait()
 		f.store = nil
-		if store.Close() != nil {
-			f.t.Error(store.Close())
-		}
-	})
-	f.t.Cleanup(f.stop)
+	}
 	f.deliver(len(f.spool))
 }
 
@@ -176,7 +168,6 @@ func (f *steadyFleet) tell(n *steadyNode) {
 		if rejected, why, err := f.store.WriteMetrics(f.t.Context(), o, m); rejected > 0 || err != nil {
 			f.t.Fatalf("%d points were rejected: %s, %v", rejected, why, err)
 		}
-		f.a.WriteMetrics(f.t.Context(), o, m)
 	}
 	if f.store == nil || n.cutOff {
 		f.spool = append(f.spool, send)
@@ -204,6 +195,24 @@ type drawn struct {
 	step time.Duration
 }
 
+var windowOfRate = regexp.MustCompile(`\[(\w+)\]\)`)
+
+// atNewTerm returns by how much an engine can misjudge a rate at some time. Where one term follows another, it
+// extrapolates the ended series, or misses its last step.
+func (f *steadyFleet) atNewTerm(q drawn, at time.Time) float64 {
+	window, err := time.ParseDuration(windowOfRate.FindStringSubmatch(q.expr)[1])
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	isInWindow := func(began time.Time) bool {
+		return at.After(began.Add(-rollupStep)) && at.Before(began.Add(window+rollupStep))
+	}
+	if !slices.ContainsFunc(f.terms, isInWindow) {
+		return 0
+	}
+	return float64(rollupStep) / float64(window)
+}
+
 // wantSteady wants each query to draw the rate of the nodes from a time up to now, within a tolerance.
 func (f *steadyFleet) wantSteady(queries []drawn, since time.Time, tolerance float64) {
 	f.t.Helper()
@@ -213,12 +222,12 @@ func (f *steadyFleet) wantSteady(queries []drawn, since time.Time, tolerance flo
 	}
 	for _, q := range queries {
 		from := since.Truncate(q.step)
-		m, err := f.store.QueryRange(f.t.Context(), "sum("+q.expr+")", from, time.Now(), q.step)
+		m, err := cmp.Or(f.engine, f.store).QueryRange(f.t.Context(), "sum("+q.expr+")", from, time.Now(), q.step)
 		if err != nil || len(m) != 1 || len(m[0].Floats) <= int(time.Since(from)/q.step) {
 			f.t.Fatalf("%s: got %.300v, %v; want a point at each step", q.expr, m, err)
 		}
 		for _, p := range m[0].Floats {
-			if math.Abs(p.F/float64(want)-1) > tolerance {
+			if math.Abs(p.F/float64(want)-1) > tolerance+f.atNewTerm(q, time.UnixMilli(p.T)) {
 				f.t.Fatalf("at %v, %d a second are drawn as %.1f for %v, every %v, by %s", time.Now().UTC(), want, p.F, time.UnixMilli(p.T).UTC(), q.step, q.expr)
 			}
 		}

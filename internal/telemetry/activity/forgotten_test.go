@@ -47,7 +47,9 @@ func (r readmitted) ReadmittedAt(id binnacle.NodeID) time.Time {
 func TestReadmittedNodeIsNotCountedTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &memRollups{}
-		a := open(t, Options{Rollups: store, Readmissions: readmitted(time.Now().Add(time.Minute))})
+		o := countsIn("")
+		o.ReadmittedAt = readmitted(time.Now().Add(time.Minute)).ReadmittedAt
+		a := openOn(t, openStore(t, o), Options{Rollups: store})
 		defer run(t, a)()
 		testkit.Step(10 * time.Second)
 		n := newFakeNode("old")

@@ -2,8 +2,11 @@ package activity
 
 import (
 	"context"
+	"crypto/rand"
+	"log/slog"
 	"math"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -21,6 +24,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
@@ -188,44 +192,78 @@ func managed(id string, g binnacle.Group, rev binnacle.Revision) binnacle.Origin
 	return binnacle.Origin{Managed: true, Node: binnacle.NodeID(id), Group: g, Revision: rev}
 }
 
-// open returns an Aggregator that logs to the test.
+const history = 400 * 24 * time.Hour
+
+func TestMain(m *testing.M) {
+	vm.NewSet().NewSummary("first") // The first one starts a goroutine without end, which must not be in a bubble.
+	os.Exit(m.Run())
+}
+
+// openStore opens a metrics store that logs to the test.
+func openStore(t testing.TB, o metrics.Options) *metrics.Store {
+	t.Helper()
+	if o.Dir == "" {
+		o.Dir = t.TempDir()
+	}
+	o.Log = testkit.LogAt(t, slog.LevelWarn)
+	s, err := metrics.Open(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { closeStore(t, s) })
+	return s
+}
+
+func closeStore(t testing.TB, s *metrics.Store) {
+	if err := s.Close(); err != nil {
+		t.Errorf("close the store: %v", err)
+	}
+}
+
+// countsIn returns the options of a manager's store that keeps only counts, as beside a remote engine. dir may be empty.
+func countsIn(dir string) metrics.Options {
+	if dir != "" {
+		dir = filepath.Join(dir, "metrics")
+	}
+	return metrics.Options{Dir: dir, History: history, Discard: true}
+}
+
+// open returns an Aggregator on a store that keeps only counts, below o.Dir.
 func open(t testing.TB, o Options) *Aggregator {
+	t.Helper()
+	return openOn(t, openStore(t, countsIn(o.Dir)), o)
+}
+
+// openOn returns an Aggregator that logs to the test.
+func openOn(t testing.TB, s *metrics.Store, o Options) *Aggregator {
 	t.Helper()
 	if o.Log == nil {
 		o.Log = testkit.Log(t)
 	}
-	a, err := Open(o)
+	a, err := Open(s, o)
 	if err != nil {
 		t.Fatalf("Open: %v", err)
 	}
-	t.Cleanup(func() { a.Close() })
 	return a
 }
 
-// run starts Run and returns what stops it and waits.
+// run runs an Aggregator and its store of traffic. The function that it returns stops both, and closes the store.
 func run(t testing.TB, a *Aggregator) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan error, 1)
-	go func() { done <- a.Run(ctx) }()
-	stopped := false
-	stop = func() {
-		if stopped {
-			return
-		}
-		stopped = true
-		cancel()
-		if err := <-done; err != nil {
+	var running sync.WaitGroup
+	running.Go(func() { a.db.Run(ctx) })
+	running.Go(func() {
+		if err := a.Run(ctx); err != nil {
 			t.Errorf("Run: %v", err)
 		}
-	}
+	})
+	stop = sync.OnceFunc(func() {
+		cancel()
+		running.Wait()
+		closeStore(t, a.store)
+	})
 	t.Cleanup(stop)
 	return stop
-}
-
-// inBubble is synctest.Test for a test that opens a metrics store.
-func inBubble(t *testing.T, f func(*testing.T)) {
-	vm.NewSet().NewSummary("first") // The first one starts a goroutine without end, which must not be in a bubble.
-	synctest.Test(t, f)
 }
 
 // copyOf returns a copy of dir, as kill -9 would leave it. It must be called in a bubble.
@@ -252,17 +290,24 @@ func (m *memRollups) setFail(err error) {
 	m.fail = err
 }
 
-// gate is the way to a store that a killed manager does not find any more.
-type gate struct {
-	Rollups
-	shut atomic.Bool
+// A term is the way to an engine during one run of a manager. It gives that run series of its own, as package remote does.
+type term struct {
+	engine Rollups
+	id     string
+	// killed is set once nothing reaches the engine any more.
+	killed atomic.Bool
 }
 
-func (g *gate) Append(samples []RollupSample) error {
-	if g.shut.Load() {
+func newTerm(engine Rollups) *term { return &term{engine: engine, id: rand.Text()} }
+
+func (t *term) Append(samples []RollupSample) error {
+	if t.killed.Load() {
 		return nil
 	}
-	return g.Rollups.Append(samples)
+	for _, s := range samples {
+		s.Series.Labels = labels.NewBuilder(s.Series.Labels).Set("rollup_term", t.id).Labels()
+	}
+	return t.engine.Append(samples)
 }
 
 type memSeries struct {
@@ -323,20 +368,6 @@ func (m *memRollups) one(l labels.Labels) memSeries {
 	return memSeries{labels: l}
 }
 
-func (m *memRollups) Select(_ context.Context, name string, from, to int64, f func(labels.Labels, int64, *histogram.Histogram) bool) error {
-	for _, s := range m.series {
-		if s.labels.Get(model.MetricNameLabel) != name {
-			continue
-		}
-		for _, x := range s.samples {
-			if x.h != nil && x.t >= from && x.t <= to && !f(s.labels, x.t, x.h.Copy()) {
-				return nil
-			}
-		}
-	}
-	return nil
-}
-
 // increase adds up what a query over all of a metric's series that match
 // sees: rises, and the whole after a fall. Nothing is added for a first
 // sample, as in PromQL.
@@ -390,7 +421,9 @@ func total(a *api.Activity) uint64 {
 func feed(t testing.TB, a *Aggregator, o binnacle.Origin, md pmetric.Metrics) {
 	t.Helper()
 	m, body := onWire(t, md)
-	a.WriteMetrics(t.Context(), o, m)
+	if _, _, err := a.store.WriteMetrics(t.Context(), o, m); err != nil {
+		t.Fatal(err)
+	}
 	for i := range body {
 		body[i] = 0xff
 	}

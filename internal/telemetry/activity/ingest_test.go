@@ -35,10 +35,7 @@ func FuzzWriteMetrics(f *testing.F) {
 		f.Add(first, second)
 	}
 	f.Fuzz(func(t *testing.T, first, second []byte) {
-		a, err := Open(Options{MaxStreamsPerSender: 1000, MaxKeys: 1000})
-		if err != nil {
-			t.Fatal(err)
-		}
+		a := open(t, Options{MaxStreamsPerSender: 1000, MaxKeys: 1000})
 		a.in.now = func() time.Time { return now.Add(10 * time.Second) }
 		var dec pmetric.ProtoUnmarshaler
 		for _, b := range [][]byte{first, second, first} {

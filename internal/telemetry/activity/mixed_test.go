@@ -5,14 +5,11 @@ import (
 	"math"
 	"math/rand/v2"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"go.opentelemetry.io/collector/pdata/pmetric/pmetricotlp"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
-	"github.com/binnacle-project/binnacle/internal/testing/testkit"
-	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
 // TestMixedSendersAddUp has senders of exponential histograms, of explicit
@@ -22,24 +19,13 @@ import (
 // roll-ups, and over the raw series by each form's own query.
 func TestMixedSendersAddUp(t *testing.T) {
 	for _, form := range []string{metrics.Native, metrics.Classic, metrics.Both} {
-		for _, history := range []time.Duration{0, history} {
-			t.Run(fmt.Sprint(form, history), func(t *testing.T) { inBubble(t, func(t *testing.T) { mixedSenders(t, form, history) }) })
-		}
+		t.Run(form, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { mixedSenders(t, form) }) })
 	}
 }
 
-func mixedSenders(t *testing.T, form string, history time.Duration) {
-	log := testkit.Log(t)
-	store, err := metrics.Open(metrics.Options{Dir: t.TempDir(), Histograms: form, History: history, Log: log})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := store.Close(); err != nil {
-			t.Error(err)
-		}
-	})
-	a := open(t, Options{Dir: t.TempDir(), Rollups: OnStore(store, log)})
+func mixedSenders(t *testing.T, form string) {
+	store := openStore(t, metrics.Options{Histograms: form, History: history})
+	a := openOn(t, store, Options{})
 	begin := time.Now()
 	now := begin
 	type done struct {
@@ -81,18 +67,8 @@ func mixedSenders(t *testing.T, form string, history time.Duration) {
 					all.calls++
 				}
 			}
-			md := n.export(now)
-			o := managed(n.id, "default", 1)
-			feed(t, a, o, md)
-			body, err := pmetricotlp.NewExportRequestFromMetrics(md).MarshalProto()
-			if err != nil {
-				t.Fatal(err)
-			}
-			var m wire.Metrics
-			if err := m.Read(body, wire.Limits{Elements: 1 << 30, Attributes: 1 << 30, Depth: 100}); err != nil {
-				t.Fatal(err)
-			}
-			if rejected, message, err := store.WriteMetrics(t.Context(), o, &m); rejected != 0 || err != nil {
+			m, _ := onWire(t, n.export(now))
+			if rejected, message, err := store.WriteMetrics(t.Context(), managed(n.id, "default", 1), m); rejected != 0 || err != nil {
 				t.Fatalf("WriteMetrics: %d %s %v", rejected, message, err)
 			}
 		}

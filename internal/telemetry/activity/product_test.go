@@ -35,7 +35,9 @@ func TestDeclaredTraefik(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var group binnacle.Group
 			blamed := 0.0
-			a := open(t, Options{Declared: func(string) binnacle.Group { return group }, Observe: func(x *tally.Export) {
+			o := countsIn("")
+			o.Declared = func(string) binnacle.Group { return group }
+			a := openOn(t, openStore(t, o), Options{Observe: func(x *tally.Export) {
 				for _, c := range x.Irregular {
 					if x.Group == tc.group && c.Backend == "orders@file" && c.Reason == reason.BackendStatus {
 						blamed += c.N

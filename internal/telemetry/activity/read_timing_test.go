@@ -16,10 +16,7 @@ import (
 // every ten seconds, a fifth of them in each step, 30 calls for each pair.
 func hourOfFleet(b *testing.B) (a *Aggregator, step func() int64) {
 	b.Helper()
-	a, err := Open(Options{})
-	if err != nil {
-		b.Fatal(err)
-	}
+	a = open(b, Options{})
 	const nodes, perNode = 1000, 20
 	byPhase := [5][]*key{}
 	for n := range nodes {

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/prometheus/promql"
@@ -156,27 +157,13 @@ func TestCoarserKeepsCounts(t *testing.T) {
 }
 
 // TestSeriesGetsCoarser has a sender of explicit buckets join one of exponential
-// ones in a group, with a restart in between: the group's series is coarser from
-// there on, and no query sees a reset.
-func TestSeriesGetsCoarser(t *testing.T) { inBubble(t, testSeriesGetsCoarser) }
+// ones in a group: the group's series is coarser from there on, and no query sees a reset.
+func TestSeriesGetsCoarser(t *testing.T) { synctest.Test(t, testSeriesGetsCoarser) }
 
 func testSeriesGetsCoarser(t *testing.T) {
-	store, err := metrics.Open(metrics.Options{Dir: t.TempDir()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := store.Close(); err != nil {
-			t.Error(err)
-		}
-	})
+	store := openStore(t, metrics.Options{})
 	now := time.Now()
-	dir := t.TempDir()
-	start := func() *Aggregator {
-		a := open(t, Options{Dir: dir, Rollups: OnStore(store, nil)})
-		return a
-	}
-	a := start()
+	a := open(t, Options{Rollups: Engine(store)})
 	fine, coarse := newFakeNode("fine"), newFakeNode("coarse")
 	fine.start, coarse.start, coarse.form = now, now.Add(time.Minute), "explicit"
 	sent := 0
@@ -193,12 +180,7 @@ func testSeriesGetsCoarser(t *testing.T) {
 			}
 			feed(t, a, managed(n.id, "default", 1), n.export(now))
 		}
-		a.tick(now, round == 12)
-		if round == 12 {
-			a.save()
-			a.Close()
-			a = start()
-		}
+		a.tick(now, false)
 	}
 	now = <-time.After(20 * time.Second) // by then all is shown
 	a.tick(now, false)

@@ -211,13 +211,13 @@ type life struct {
 	t    *testing.T
 	dir  string
 	roll *memRollups
-	way  *gate
+	way  *term
 	a    *Aggregator
 	stop func()
 }
 
 func (l *life) start() {
-	l.way = &gate{Rollups: l.roll}
+	l.way = newTerm(l.roll)
 	l.a = open(l.t, Options{Dir: l.dir, Rollups: l.way})
 	l.stop = run(l.t, l.a)
 }
@@ -225,8 +225,11 @@ func (l *life) start() {
 // kill abandons the aggregator as kill -9 does: what it writes at its end goes
 // nowhere.
 func (l *life) kill() {
+	if err := l.a.store.SyncTraffic(); err != nil { // as the receiver does before it acknowledges
+		l.t.Fatal(err)
+	}
 	l.dir = copyOf(l.t, l.dir)
-	l.way.shut.Store(true)
+	l.way.killed.Store(true)
 	l.stop()
 }
 
@@ -320,9 +323,8 @@ func TestRestarts(t *testing.T) {
 	}
 }
 
-// TestLostCheckpoint: totals begin with what nodes report, roll-ups go on from
-// the store.
-func TestLostCheckpoint(t *testing.T) {
+// TestLostStore wants the totals to begin with what nodes report, and the roll-ups to get nothing twice.
+func TestLostStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &life{t: t, dir: t.TempDir(), roll: &memRollups{}}
 		n := newFakeNode("n1")
@@ -343,9 +345,6 @@ func TestLostCheckpoint(t *testing.T) {
 		step()
 		if got := total(l.a.Nodes(time.Minute)["n1"]); got != 210 {
 			t.Errorf("total: got %d; want 210, all that the process counted", got)
-		}
-		if got := requests(l.a.Nodes(5 * time.Minute)["n1"]); got < 180 {
-			t.Errorf("refilled: got %d; want some 190", got)
 		}
 		pass(20)
 		testkit.Step(11 * time.Second)
@@ -409,7 +408,7 @@ func TestIdlePairsPause(t *testing.T) {
 		}
 		pass(9, false)
 		pass(1, true)
-		testkit.Step(20 * time.Second)
+		pass(2, false)
 		s := roll.one(pair).samples
 		at := len(s) - 1
 		for s[at].h.Count == s[at-1].h.Count {

@@ -1,7 +1,6 @@
 package activity
 
 import (
-	"context"
 	"math"
 
 	"github.com/prometheus/prometheus/model/histogram"
@@ -9,19 +8,13 @@ import (
 	"github.com/prometheus/prometheus/model/value"
 )
 
-// Rollups is what the aggregator asks of the metrics store. OnStore gives it
-// for *metrics.Store. A store that several managers write in turns says so
-// with a method IsShared() bool.
+// Rollups is what the aggregator asks of a remote engine. One that several managers write in turns says so
+// with a method IsShared() bool. All series begin at zero with each start of a manager.
 type Rollups interface {
 	// Append stores samples, each series' oldest first, all or none. A single
 	// sample that the store will never take is left out, which is no error.
 	// The store may keep samples.
 	Append(samples []RollupSample) error
-	// Select calls f for each stored sample of a metric with from <= t <= to
-	// (Unix ms), series after series, oldest first, until f returns false.
-	// Stale markers are left out, and a number is the count of h.
-	// f may keep lbls but not h.
-	Select(ctx context.Context, metric string, from, to int64, f func(lbls labels.Labels, t int64, h *histogram.Histogram) bool) error
 }
 
 // RollupSample is one sample of a roll-up series.

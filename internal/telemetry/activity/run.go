@@ -3,7 +3,6 @@ package activity
 import (
 	"context"
 	"maps"
-	"sync"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -22,13 +21,8 @@ const (
 	sweepEvery = 10 * time.Minute
 )
 
-// Run writes roll-ups and forgets what is old, until ctx ends. Then it stores its totals, and calls
-// Close. The store must outlive Run.
+// Run writes roll-ups and forgets what is old, until ctx ends. Then it stores its totals. The store must outlive Run.
 func (a *Aggregator) Run(ctx context.Context) error {
-	var maintaining sync.WaitGroup
-	if a.counter != nil {
-		maintaining.Go(func() { a.db.Run(ctx) })
-	}
 	swept := time.Now()
 	for at, ok := sleepToStep(ctx); ok; at, ok = sleepToStep(ctx) {
 		a.tick(at, false)
@@ -38,10 +32,9 @@ func (a *Aggregator) Run(ctx context.Context) error {
 			swept = at
 		}
 	}
-	maintaining.Wait()
 	a.tick(time.Now(), true)
 	a.save()
-	return a.Close()
+	return nil
 }
 
 // sleepToStep waits for the next multiple of refreshSeconds.
@@ -74,9 +67,6 @@ func (a *Aggregator) tick(at time.Time, last bool) {
 		w.collect(at.UnixMilli(), last)
 	}
 	a.mu.Unlock()
-	if a.counter != nil && a.db.Sync() == nil {
-		a.synced.Store(at.UnixNano())
-	}
 	if w == nil || len(w.due) == 0 {
 		return
 	}
@@ -94,9 +84,8 @@ func (a *Aggregator) tick(at time.Time, last bool) {
 func (a *Aggregator) sweep(now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.old.Store(nil) // All its streams have been continued.
-	if a.discarding != nil {
-		a.discarding.ContinueCounts(nil)
+	if a.continuesCounts { // All streams of the checkpoint have been continued by now.
+		a.store.ContinueCounts(nil)
 	}
 	old := now.Add(-forgetAfter).UnixNano()
 	maps.DeleteFunc(a.senders, func(_ binnacle.NodeID, s *sender) bool {

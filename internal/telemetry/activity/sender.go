@@ -1,7 +1,6 @@
 package activity
 
 import (
-	"context"
 	"net/netip"
 	"time"
 
@@ -9,7 +8,6 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/addresses"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/telemetry/internal/traffic/rowstore"
-	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
 // sender is one source of telemetry: a managed node, or an unmanaged process. The mutex of the tables guards it.
@@ -49,17 +47,6 @@ func (t *tables) restoreSender(saved savedSender) {
 	t.db.Addresses().NoteMetrics(key, from)
 	saved.Peer = ""
 	t.senders[saved.ID] = &sender{Sender: saved.Sender, addressKey: key, managed: saved.Managed}
-}
-
-// WriteMetrics counts the requests of an attributed batch, in which a managed node's service.instance.id is
-// its ID. It does nothing if the Aggregator follows a store, which tells it of each export.
-// It reads only duration histograms and the counters of failures, and ignores those of agents and managers.
-func (a *Aggregator) WriteMetrics(_ context.Context, o binnacle.Origin, m *wire.Metrics) {
-	if old := a.old.Load(); old != nil {
-		a.counter.WriteMetrics(o, m, old.lastPoints)
-	} else if a.counter != nil {
-		a.counter.WriteMetrics(o, m, nil)
-	}
 }
 
 // Hear implements rowstore.Follower.

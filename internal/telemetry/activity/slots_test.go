@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -69,13 +70,9 @@ func TestSlotsHoldWhatWasAdded(t *testing.T) {
 func TestRatesOfASlowSender(t *testing.T) {
 	for disk, minFree := range map[string]int64{"with room": 1, "full": math.MaxInt64} {
 		t.Run(disk, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
-				store, err := metrics.Open(metrics.Options{Dir: t.TempDir(), History: history, MinFreeBytes: minFree})
-				if err != nil {
-					t.Fatal(err)
-				}
-				defer store.Close()
-				a := open(t, Options{Rollups: OnStore(store, nil)})
+			synctest.Test(t, func(t *testing.T) {
+				store := openStore(t, metrics.Options{History: history, MinFreeBytes: minFree})
+				a := openOn(t, store, Options{})
 				const interval = 45
 				testkit.Step(3 * time.Second)
 				n := newFakeNode("slow")
@@ -89,7 +86,6 @@ func TestRatesOfASlowSender(t *testing.T) {
 					if _, _, err := store.WriteMetrics(t.Context(), binnacle.Origin{}, m); (err != nil) != (disk == "full") {
 						t.Fatalf("the export got the error %v", err)
 					}
-					a.WriteMetrics(t.Context(), binnacle.Origin{}, m)
 					for range interval / 5 {
 						testkit.Step(5 * time.Second)
 						for _, w := range Windows {

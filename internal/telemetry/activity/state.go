@@ -83,8 +83,8 @@ func (t *tables) adopt(s *state) {
 }
 
 // restore continues from the store, and from the checkpoint of an older version unless that is
-// nil. written has the roll-ups that are series, and may be nil.
-func (a *Aggregator) restore(ctx context.Context, old *checkpoint, written Rollups) error {
+// nil. written has the roll-ups that such a version has stored.
+func (a *Aggregator) restore(ctx context.Context, old *checkpoint, written *tsdb) error {
 	b, closed, readErr := a.db.State()
 	saved, err := decodeState(b)
 	if err = cmp.Or(readErr, err); err != nil {
@@ -103,8 +103,10 @@ func (a *Aggregator) restore(ctx context.Context, old *checkpoint, written Rollu
 		readErr = a.db.RecallUnsaved(ctx, in.recount)
 	}
 	since := a.started.Add(-time.Hour - 5*time.Minute)
-	err = errors.Join(readErr, in.writer.resume(ctx, saved.Flushed || old != nil), a.refillFromSeries(ctx, since, old, written), a.db.Recall(ctx, since.UnixMilli(), a.compactor.stepsSince/1e6, in.recall))
-	if err != nil {
+	in.writer.resume(saved.Flushed || old != nil)
+	refillErr := a.refillFromSeries(ctx, since, old, written)
+	recallErr := a.db.Recall(ctx, since.UnixMilli(), a.compactor.stepsSince/1e6, in.recall)
+	if err := errors.Join(readErr, refillErr, recallErr); err != nil {
 		a.log.Warn("could not restore live activity from the store; it will fill up as telemetry arrives", "err", err)
 	}
 	a.db.Follow(in, a.o.MaxStreams, a.o.MaxStreamsPerSender)

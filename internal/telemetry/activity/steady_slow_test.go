@@ -7,10 +7,12 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/grafana"
+	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
@@ -18,10 +20,14 @@ import (
 func TestSteadyTrafficIsDrawnSteady(t *testing.T) {
 	queries := drawnByDashboards(t)
 	for seed := range testkit.Bulk[uint64](10, 2) {
-		for name, history := range map[string]time.Duration{"views": history, "written": 0} {
+		for _, name := range []string{"views", "written"} {
 			t.Run(fmt.Sprint(name, seed), func(t *testing.T) {
-				inBubble(t, func(t *testing.T) {
-					f, r, begin := newSteadyFleet(t, history), rand.New(rand.NewPCG(seed, 0)), time.Now()
+				synctest.Test(t, func(t *testing.T) {
+					var engine *metrics.Store
+					if name == "written" {
+						engine = openStore(t, metrics.Options{})
+					}
+					f, r, begin := newSteadyFleet(t, engine), rand.New(rand.NewPCG(seed, 0)), time.Now()
 					for i := range 1 + r.IntN(4) {
 						n := f.add(10+r.IntN(50), upTo(r, 10))
 						if i == 3 { // a stock gateway that nobody manages
@@ -71,8 +77,8 @@ func (f *steadyFleet) change(r *rand.Rand) {
 func TestNewestPoints(t *testing.T) {
 	queries := drawnByDashboards(t)
 	for _, killed := range []bool{false, true} {
-		inBubble(t, func(t *testing.T) {
-			f := newSteadyFleet(t, history)
+		synctest.Test(t, func(t *testing.T) {
+			f := newSteadyFleet(t, nil)
 			f.add(40, 10*time.Second)
 			f.add(40, 9*time.Second)
 			slow := f.add(40, 25*time.Second)

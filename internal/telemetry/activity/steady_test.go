@@ -20,8 +20,8 @@ func upTo(r *rand.Rand, seconds int) time.Duration {
 // TestLiveRatesAfterARestart reads the aggregates as `binnacle status` does, from the time that each node has reported again.
 func TestLiveRatesAfterARestart(t *testing.T) {
 	for seed := range testkit.Bulk[uint64](12, 3) {
-		inBubble(t, func(t *testing.T) {
-			f, r := newSteadyFleet(t, history), rand.New(rand.NewPCG(seed, 0))
+		synctest.Test(t, func(t *testing.T) {
+			f, r := newSteadyFleet(t, nil), rand.New(rand.NewPCG(seed, 0))
 			for range 1 + r.IntN(3) {
 				f.add(40, upTo(r, 10))
 			}
@@ -59,6 +59,7 @@ func (f *steadyFleet) finish() (served uint64) {
 func TestVersionsOfOneLibraryAreCountedApart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, start := open(t, Options{}), time.Now()
+		run(t, a)
 		for range 4 {
 			testkit.Step(10 * time.Second)
 			for version, rate := range map[string]int{"1.0": 100, "2.0": 1} {
@@ -67,7 +68,8 @@ func TestVersionsOfOneLibraryAreCountedApart(t *testing.T) {
 				feed(t, a, binnacle.Origin{Peer: netip.MustParseAddr("192.0.2.1")}, md)
 			}
 		}
-		if got := total(a.Nodes(time.Minute)["app"]); got != 40*101 {
+		testkit.Step(spoolsEndWithin)
+		if got := total(a.Nodes(5 * time.Minute)["app"]); got != 40*101 {
 			t.Errorf("got %d requests; want %d", got, 40*101)
 		}
 	})

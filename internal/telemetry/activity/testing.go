@@ -1,12 +1,12 @@
 package activity
 
-// This file has what only the tests of other packages call.
+import (
+	"log/slog"
 
-// Open returns an Aggregator that counts what WriteMetrics gets. If Options.Rollups is a result of
-// OnStore, it is OpenOn with that store.
-func Open(o Options) (*Aggregator, error) {
-	if on, ok := o.Rollups.(*onStore); ok {
-		return OpenOn(on.s, o)
-	}
-	return OpenOn(nil, o)
-}
+	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
+)
+
+// This file has what only tests call.
+
+// Engine lets a metrics store without a history stand for a remote engine: it takes roll-ups as series.
+func Engine(s *metrics.Store) Rollups { return newTSDB(s, slog.New(slog.DiscardHandler)) }

@@ -23,8 +23,8 @@ import (
 // This file takes over from the versions that wrote the roll-ups to the TSDB.
 
 // finishRollups stores the requests that a checkpoint has, and the written roll-ups have not.
-func (a *Aggregator) finishRollups(ctx context.Context, c *checkpoint, written Rollups) error {
-	if a.counter != nil || a.discarding != nil { // No local store has them.
+func (a *Aggregator) finishRollups(ctx context.Context, c *checkpoint, written *tsdb) error {
+	if a.continuesCounts { // The store discards samples, so it has no roll-ups.
 		return nil
 	}
 	type sample struct {
@@ -108,13 +108,9 @@ func (a *Aggregator) countGaps(c *checkpoint) error {
 
 // refillFromSeries fills the windows with the times that the store of traffic lacks. The totals get
 // what was written after old, unless that is nil.
-func (a *Aggregator) refillFromSeries(ctx context.Context, since time.Time, old *checkpoint, written Rollups) (err error) {
-	missing := a.db.Elsewhere(since, a.started)
-	if created := a.db.Created(); a.counter != nil && written != nil && created.After(since) {
-		missing = append(missing, [2]time.Time{since, created})
-	}
+func (a *Aggregator) refillFromSeries(ctx context.Context, since time.Time, old *checkpoint, written *tsdb) (err error) {
 	in := &a.in
-	for _, part := range missing {
+	for _, part := range a.db.Elsewhere(since, a.started) {
 		for _, kd := range []rollupKind{rollupNode, rollupEndpoint, rollupNodeBackend, rollupNodeIrregular, rollupEndpointIrregular} {
 			var series labels.Labels
 			var last *cumulative

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -33,8 +34,8 @@ func (f *steadyFleet) playUntilUpgrade() {
 func TestUpgrade(t *testing.T) {
 	for _, name := range []string{"without-history", "with-history"} {
 		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
-				f, begin := newSteadyFleet(t, history), time.Now()
+			synctest.Test(t, func(t *testing.T) {
+				f, begin := newSteadyFleet(t, nil), time.Now()
 				f.playUntilUpgrade()
 				old, err := zip.OpenReader(filepath.Join("testdata", "upgrade", name+".zip"))
 				if err != nil {

@@ -2,14 +2,9 @@ package activity
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"iter"
 	"maps"
 	"time"
-
-	"github.com/prometheus/prometheus/model/histogram"
-	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/telemetry/internal/traffic/increases"
@@ -27,7 +22,6 @@ type writer struct {
 	to      Rollups
 	series  map[rollupID]*series
 	feeds   map[views.SenderKey]*int64 // until when the series of some senders go on
-	stored  map[string]*series         // those from before the start, by their labels
 	bakes   map[binnacle.Group]bool
 	ticked  int64
 	flushed bool // the last tick was that of a stop
@@ -65,7 +59,7 @@ const (
 
 func newWriter(t *tables, to Rollups) *writer {
 	return &writer{
-		tables: t, to: to, series: map[rollupID]*series{}, feeds: map[views.SenderKey]*int64{}, stored: map[string]*series{}, bakes: map[binnacle.Group]bool{},
+		tables: t, to: to, series: map[rollupID]*series{}, feeds: map[views.SenderKey]*int64{}, bakes: map[binnacle.Group]bool{},
 		held: map[rollupID]parts{}, heldSince: map[binnacle.Group]int64{}, hasPairs: map[binnacle.NodeID]bool{},
 	}
 }
@@ -78,22 +72,12 @@ func transitTo(store Rollups) int64 {
 	return 0
 }
 
-// resume continues the series that the store has.
-func (w *writer) resume(ctx context.Context, flushed bool) (err error) {
-	if w == nil {
-		return nil
+// resume goes on from the last tick before the start.
+func (w *writer) resume(flushed bool) {
+	if w != nil {
+		w.ticked = w.restored / 1e6 / tickMillis * tickMillis
+		w.flushed = flushed
 	}
-	now := w.started.UnixMilli()
-	w.ticked, w.flushed = w.restored/1e6/tickMillis*tickMillis, flushed
-	for _, name := range views.RollupNames() {
-		err = errors.Join(err, w.to.Select(ctx, name, now-quietFor, now+stepMillis, func(ls labels.Labels, t int64, h *histogram.Histogram) bool {
-			if c, ok := fromNative(h); ok {
-				w.stored[string(ls.Bytes(nil))] = &series{value: *c, passed: t}
-			}
-			return true
-		}))
-	}
-	return err
 }
 
 // feed keeps the series of an export's sender going.
@@ -185,18 +169,8 @@ func (w *writer) seriesOf(id rollupID) *series {
 		w.self.overKeys.Inc()
 		return nil
 	}
-	ls := id.labels()
-	key := string(ls.Bytes(nil))
-	s := new(series)
-	if stored := w.stored[key]; stored != nil {
-		s = stored
-		if id.late == 0 { // A stale marker may follow its last value.
-			stopped := w.restored / 1e6 / id.every() * id.every()
-			s.wrote, s.rose, s.open, s.passed = s.passed, s.passed, s.passed >= stopped, max(s.passed, stopped)
-		}
-		delete(w.stored, key)
-	}
-	s.RollupSeries, s.fed, w.series[id] = RollupSeries{Labels: ls, Counter: id.kind.def().IsCounter()}, new(int64), s
+	s := &series{RollupSeries: RollupSeries{Labels: id.labels(), Counter: id.kind.def().IsCounter()}, fed: new(int64)}
+	w.series[id] = s
 	if id.kind == rollupNodeBackendEven {
 		w.evenPairs++
 	}
@@ -285,5 +259,4 @@ func (w *writer) sweep(now time.Time) {
 	}
 	maps.DeleteFunc(w.feeds, func(_ views.SenderKey, until *int64) bool { return !used[until] })
 	maps.DeleteFunc(w.hasPairs, func(id binnacle.NodeID, _ bool) bool { return w.senders[id] == nil })
-	maps.DeleteFunc(w.stored, func(_ string, s *series) bool { return now.UnixMilli()-s.passed > quietFor })
 }

@@ -46,7 +46,7 @@ func (s *Store) openTraffic() (err error) {
 	if !o.Discard { // The store also has the gateways' series, and continues those of the TSDB.
 		rows.Retention = o.Retention
 		rows.MaxNames = max(o.MaxSeries/2, minTrafficNames)
-		rows.CountedUntil = s.rolledUpUntil
+		rows.CountedUntil = func() int64 { return s.rolledUpUntil(0) }
 		rows.Inherit = s.lastPoints
 		rows.Rollups = views.Checkpointer{LastWritten: s.writtenRollups}
 	}

@@ -1,10 +1,7 @@
 package metrics
 
 import (
-	"sync/atomic"
 	"time"
-
-	vm "github.com/VictoriaMetrics/metrics"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
@@ -74,42 +71,15 @@ func (s *Store) ContinueCounts(last lastPointsFunc) bool {
 	return s.opts.Discard
 }
 
-// countOnly counts the requests of a batch, and stores no sample.
-func (s *Store) countOnly(o binnacle.Origin, md *wire.Metrics, full bool, last lastPointsFunc) {
+// countOnly counts the requests of a batch while the disk is full, and stores no sample.
+func (s *Store) countOnly(o binnacle.Origin, md *wire.Metrics) {
 	w := writers.Get().(*writer)
 	defer w.release()
 	w.begin(s, o, time.Now())
-	w.full = full
-	if last != nil {
-		w.lastPoints = last
-	}
+	w.full = true
 	for i := range md.Resources {
 		rm := &md.Resources[i]
 		w.unlockResource()
 		_, _ = w.traffic(w.enter(rm), rm) // Only storing fails.
-	}
-}
-
-// Counter counts the requests of OTLP metrics, where no Store does. It is for package activity, and
-// safe for concurrent use.
-type Counter struct {
-	s     *Store // has no TSDB
-	full  func() bool
-	swept atomic.Int64
-}
-
-// NewCounter returns a Counter that writes to db, but not to its disk while full returns true. It
-// uses Declared, ReadmittedAt and Log of o.
-func NewCounter(db *rowstore.DB, full func() bool, o Options) *Counter {
-	o, _ = Options{Dir: "none", Declared: o.Declared, ReadmittedAt: o.ReadmittedAt, Log: o.Log}.withDefaults() // The defaults are valid.
-	return &Counter{s: &Store{opts: o, log: o.Log, traffic: db, table: newTable(o), cache: newCache(), meta: newMetaStore(new(vm.Counter))}, full: full}
-}
-
-// WriteMetrics counts an attributed batch. last may be nil.
-func (c *Counter) WriteMetrics(o binnacle.Origin, md *wire.Metrics, last lastPointsFunc) {
-	c.s.countOnly(o, md, c.full(), last)
-	if round := time.Now().Truncate(sweepInterval); c.swept.Swap(round.Unix()) != round.Unix() {
-		c.s.cache.sweep(round.Add(-idleAfter))
-		c.s.table.dropOwners()
 	}
 }

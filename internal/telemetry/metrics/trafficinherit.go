@@ -45,7 +45,7 @@ func (s *Store) eachLastChunk(from int64, matchers []*labels.Matcher, f func(lab
 	}
 }
 
-// rolledUpUntil implements rowstore.Options.CountedUntil.
+// rolledUpUntil returns the newest time after a given one at which the TSDB has a written roll-up, or 0.
 func (s *Store) rolledUpUntil(after int64) (until int64) {
 	matchers := ofRollups(binnacle.RollupNode)
 	for _, from := range []int64{max(after, min(s.db.Head().MinTime(), time.Now().UnixMilli())), after} {

@@ -165,7 +165,7 @@ func (w *writer) survey(res *resource, rm *wire.Resource, service string, wanted
 // trafficTime is timestamp, with the TSDB's limit on age.
 func (w *writer) trafficTime(dp *wire.Point) (int64, error) {
 	t, err := w.timestamp(dp.Time)
-	if err == nil && w.s.db != nil && t+w.s.opts.OutOfOrder.Milliseconds() < min(w.s.db.Head().MaxTime(), w.limit) {
+	if err == nil && t+w.s.opts.OutOfOrder.Milliseconds() < min(w.s.db.Head().MaxTime(), w.limit) {
 		err = storage.ErrTooOldSample
 	}
 	return t, err

@@ -37,7 +37,7 @@ func (s *Store) WriteMetrics(ctx context.Context, o binnacle.Origin, md *wire.Me
 	defer s.ender.gate.RUnlock()
 	if err := s.space.check(now); err != nil {
 		if s.traffic != nil {
-			s.countOnly(o, md, true, nil)
+			s.countOnly(o, md)
 		}
 		return 0, "", err
 	}

@@ -1,7 +1,6 @@
 package remote
 
 import (
-	"context"
 	"crypto/rand"
 	"math"
 	"strings"
@@ -33,8 +32,6 @@ const (
 
 // RollupOptions configure Rollups.
 type RollupOptions struct {
-	// Local keeps the roll-ups in the manager too; nil keeps none.
-	Local  activity.Rollups
 	Writer Writer
 	// Leads reports whether this manager leads its group; nil means yes.
 	Leads func() bool
@@ -53,9 +50,6 @@ type RollupOptions struct {
 // term of a leader writes its own series, which count from zero, and the sum over
 // terms is right. A term begins where the engine's roll-ups end, which closes the
 // gap of the election.
-//
-// A manager that is alone and keeps its roll-ups needs no term: its counts go on
-// over restarts, and the engine gets the very series that it has itself.
 type Rollups struct {
 	o       RollupOptions
 	term    *term     // nil while this manager does not send
@@ -64,7 +58,7 @@ type Rollups struct {
 	newest  int64     // the time of the newest sample, Unix ms
 }
 
-// term is a time in which this manager sends. Without an id, counts go out as they are.
+// term is a time in which this manager sends.
 type term struct {
 	id    string
 	after time.Time // ticks up to here were another manager's to send
@@ -79,9 +73,9 @@ type tick struct {
 // rollup is the state of one series. It lives in the series' handle, and so is
 // forgotten with it.
 type rollup struct {
-	local activity.RollupSeries
-	last  *histogram.Histogram // the newest value that is no longer held
-	lastT int64
+	series *activity.RollupSeries
+	last   *histogram.Histogram // the newest value that is no longer held
+	lastT  int64
 
 	term   *term // for which labels and base were set
 	labels labels.Labels
@@ -105,34 +99,16 @@ func (r *Rollups) IsShared() bool { return !r.o.Alone() }
 
 func rollupOf(s *activity.RollupSeries) *rollup {
 	if s.Handle == nil {
-		s.Handle = &rollup{local: activity.RollupSeries{Labels: s.Labels, Counter: s.Counter}}
+		s.Handle = &rollup{series: s}
 	}
 	return s.Handle.(*rollup)
 }
 
-// Select implements activity.Rollups. It never asks the engine, whose counts may
-// be another manager's.
-func (r *Rollups) Select(ctx context.Context, metric string, from, to int64, f func(labels.Labels, int64, *histogram.Histogram) bool) error {
-	if r.o.Local == nil {
-		return nil
-	}
-	return r.o.Local.Select(ctx, metric, from, to, f)
-}
-
 // Append implements activity.Rollups. It keeps samples.
 func (r *Rollups) Append(samples []activity.RollupSample) error {
-	local := make([]activity.RollupSample, len(samples))
-	var newest int64
-	for i, s := range samples {
-		s.Series = &rollupOf(s.Series).local
-		local[i], newest = s, max(newest, s.T)
+	for _, s := range samples {
+		r.newest = max(r.newest, s.T) // Late samples alone must not date a tick back.
 	}
-	if r.o.Local != nil {
-		if err := r.o.Local.Append(local); err != nil {
-			return err
-		}
-	}
-	r.newest = max(r.newest, newest) // late samples alone must not date a tick back
 	r.held = append(r.held, tick{time.UnixMilli(r.newest), samples})
 	r.followLead(time.Now())
 	if r.term != nil {
@@ -154,10 +130,7 @@ func (r *Rollups) followLead(now time.Time) {
 		r.skip(now.Add(-heldFor))
 	case r.term != nil:
 	case alone && len(r.held) == 1: // it has not followed anybody
-		r.term = &term{}
-		if r.o.Local == nil {
-			r.term = newTerm(time.Time{})
-		}
+		r.term = newTerm(time.Time{})
 	case r.elected.IsZero():
 		r.elected = now
 	case now.Sub(r.elected) >= settleFor:
@@ -201,9 +174,7 @@ func (r *Rollups) send(t tick) {
 				u.enter(r.term, s.Histogram, b)
 			}
 			h := s.Histogram.ToFloat(&b.scratch)
-			if u.base != nil {
-				_, _, _, _ = h.Sub(u.base) // fails only for custom buckets
-			}
+			_, _, _, _ = h.Sub(u.base) // fails only for custom buckets
 			u.write(&b.rest, s.T, h)
 		case u.term == r.term:
 			u.write(&b.rest, s.T, stale)
@@ -216,7 +187,7 @@ func (r *Rollups) send(t tick) {
 
 func (u *rollup) write(e *encoder, t int64, h *histogram.FloatHistogram) {
 	switch {
-	case !u.local.Counter:
+	case !u.series.Counter:
 		e.histogram(u.labels, t, h, nil)
 	case value.IsStaleNaN(h.Sum):
 		e.float(u.labels, t, h.Sum, nil)
@@ -227,15 +198,14 @@ func (u *rollup) write(e *encoder, t int64, h *histogram.FloatHistogram) {
 
 // enter begins the series of a term, whose first sample is first.
 func (u *rollup) enter(t *term, first *histogram.Histogram, b *batch) {
-	u.term, u.labels, u.base = t, t.label(u.local.Labels), nil
-	switch {
-	case t.id == "":
-	case u.last == nil:
+	u.term = t
+	u.labels = t.label(u.series.Labels)
+	if u.last == nil {
 		u.base = first.ToFloat(nil)
-	default:
-		u.base = u.last.ToFloat(nil)
-		u.write(&b.zeros, u.lastT, &histogram.FloatHistogram{Schema: first.Schema})
+		return
 	}
+	u.base = u.last.ToFloat(nil)
+	u.write(&b.zeros, u.lastT, &histogram.FloatHistogram{Schema: first.Schema})
 }
 
 func (t *term) label(ls labels.Labels) labels.Labels {

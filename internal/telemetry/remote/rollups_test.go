@@ -2,7 +2,9 @@ package remote
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -109,11 +111,19 @@ func TestRollupsCountOnceWhileTheLeadMoves(t *testing.T) {
 	}
 }
 
-func TestRollupsOfOneManagerHaveNoTerm(t *testing.T) {
-	engine, store := &sentRollups{t: t, counts: map[string]uint64{"map[]": 3}}, openStore(t, false)
-	r := NewRollups(RollupOptions{Local: activity.OnStore(store, nil), Writer: Writer{Queue: engine.take}})
-	err := r.Append(rollupSample(&activity.RollupSeries{Labels: labels.FromStrings("__name__", binnacle.RollupGroup)}, 7))
-	if local := must(store.Query(t.Context(), binnacle.RollupGroup, time.Now())); err != nil || engine.counts["map[]"] != 7 || len(local) != 1 || local[0].H.Count != 7 {
-		t.Errorf("got %v at the engine, %v here, %v; want 7 in both", engine.counts, local, err)
+// A manager's counts begin anew with each start, so even one that is alone needs a term for each.
+func TestEachStartOfOneManagerHasATerm(t *testing.T) {
+	engine := &sentRollups{t: t, counts: map[string]uint64{}}
+	for _, served := range []uint64{7, 3} {
+		r := NewRollups(RollupOptions{Writer: Writer{Queue: engine.take}})
+		series := &activity.RollupSeries{Labels: labels.FromStrings("__name__", binnacle.RollupGroup)}
+		for _, n := range []uint64{0, served} {
+			if err := r.Append(rollupSample(series, n)); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	if got := slices.Sorted(maps.Values(engine.counts)); !slices.Equal(got, []uint64{3, 7}) {
+		t.Errorf("got %v at the engine; want a series with 7 requests, and one with 3", engine.counts)
 	}
 }

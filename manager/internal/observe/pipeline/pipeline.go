@@ -152,15 +152,14 @@ func Open(ctx context.Context, o Options) (_ *Pipeline, err error) {
 		}
 	}
 
-	p.Activity, err = activity.OpenOn(p.Metrics, activity.Options{
+	p.Activity, err = activity.Open(p.Metrics, activity.Options{
 		Dir: filepath.Join(o.DataDir, "activity"), Rollups: remote.Rollups,
-		Readmissions: o.Registry, Expected: p.mayStillServe, Observe: p.observe,
+		Expected: p.mayStillServe, Observe: p.observe,
 		Damaged: o.Damaged, Log: o.Log, Metrics: o.Metrics,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("open the activity: %w", err)
 	}
-	p.closers = append(p.closers, p.Activity.Close)
 	p.Senders.Resume(p.Activity.Unmanaged())
 	p.resumed = map[binnacle.NodeID]activity.Sender{}
 	for _, s := range p.Activity.Unmanaged() {

@@ -153,7 +153,7 @@ func setAttrs(to pcommon.Map, attrs string) {
 func playFleet(t *testing.T, dir string, w remote.Writer) {
 	store := openStore(t, dir)
 	defer store.Close()
-	live, err := activity.OpenOn(store, activity.Options{Rollups: remote.NewRollups(remote.RollupOptions{Writer: w})})
+	live, err := activity.Open(store, activity.Options{Rollups: remote.NewRollups(remote.RollupOptions{Writer: w})})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -213,7 +213,6 @@ func playFleet(t *testing.T, dir string, w remote.Writer) {
 			if rejected, why, err := store.WriteMetrics(metrics.WithTap(ctx, w.Tap()), s.origin, m); rejected > 0 || err != nil {
 				t.Fatalf("%s: %d points rejected: %s, %v", s.name, rejected, why, err)
 			}
-			live.WriteMetrics(ctx, s.origin, m)
 		}
 	}
 	time.Sleep(time.Second)

@@ -4,6 +4,7 @@ package traffic
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -28,13 +29,13 @@ import (
 
 // A site is the telemetry of a manager that can be away, and the spools of its nodes.
 type site struct {
-	t     *testing.T
-	store *metrics.Store
+	t *testing.T
 	// forwarded is what a remote engine would get of the roll-ups.
 	forwarded []byte
 
 	mu     sync.Mutex // guards what follows
 	dir    string
+	store  *metrics.Store
 	live   *activity.Aggregator // nil while the manager is away
 	halt   func()
 	spools map[binnacle.NodeID]*spool
@@ -61,23 +62,34 @@ func (s severable) Append(samples []activity.RollupSample) error {
 // start starts the manager. The returned function kills it.
 func (s *site) start() (kill func()) {
 	alive, die := context.WithCancel(context.Background())
-	rollups := remote.NewRollups(remote.RollupOptions{Local: activity.OnStore(s.store, nil), Writer: remote.Writer{Queue: func(_ int, body []byte) {
+	rollups := remote.NewRollups(remote.RollupOptions{Writer: remote.Writer{Queue: func(_ int, body []byte) {
 		s.forwarded = append(s.forwarded, body...)
 	}}})
-	live, err := activity.Open(activity.Options{Rollups: severable{rollups, alive}, Dir: s.dir})
+	store := openStore(s.t, s.dir)
+	live, err := activity.Open(store, activity.Options{Rollups: severable{rollups, alive}})
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { _ = live.Run(ctx) })
-	running.Go(func() { _ = s.store.Run(ctx) })
+	running.Go(func() { _ = store.Run(ctx) })
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.live, s.halt = live, func() { cancel(); running.Wait(); die() }
+	s.store = store
+	s.live = live
+	s.halt = func() {
+		cancel()
+		running.Wait()
+		die()
+		if err := store.Close(); err != nil {
+			s.t.Error(err)
+		}
+	}
 	return func() {
 		left := s.t.TempDir()
-		if err := os.CopyFS(left, os.DirFS(s.dir)); err != nil {
+		synctest.Wait()
+		if err := errors.Join(store.SyncTraffic(), os.CopyFS(left, os.DirFS(s.dir))); err != nil {
 			s.t.Fatal(err)
 		}
 		die()
@@ -107,7 +119,6 @@ func (s *site) receive(ctx context.Context, o binnacle.Origin, m *wire.Metrics) 
 		if rejected, why, err := s.store.WriteMetrics(context.WithoutCancel(ctx), o, &m); rejected > 0 || err != nil {
 			s.t.Errorf("%s: %d points rejected: %s, %v", o.Node, rejected, why, err)
 		}
-		s.live.WriteMetrics(ctx, o, &m)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -158,7 +169,7 @@ func TestLateTelemetry(t *testing.T) {
 			if seed == 1 { // over a month, which is read in coarse steps
 				store := openStore(t, t.TempDir())
 				defer store.Close()
-				activity.OnStore(store, nil) // describes the roll-ups, as a manager does at its start
+				activity.Engine(store) // describes the roll-ups, as a manager does at its start
 				until := time.Date(2000, 1, 2, 0, 0, 0, 0, time.UTC)
 				checkCounts(t, remoteReader(t, store, s.forwarded, false), api.TrafficQuery{By: api.ByEndpoint, Since: until.AddDate(0, -1, 0), Until: until}, sent)
 			}
@@ -169,8 +180,7 @@ func TestLateTelemetry(t *testing.T) {
 func playOutage(t *testing.T, seed uint64) (*site, fleet.Counts) {
 	const outageAt, outage, length = 2 * time.Minute, 5 * time.Minute, 12 * time.Minute
 	r, f := rand.New(rand.NewPCG(seed, 0)), fleet.New(seed, fleet.Small)
-	s := &site{t: t, store: openStore(t, t.TempDir()), dir: t.TempDir(), spools: map[binnacle.NodeID]*spool{}}
-	defer s.store.Close()
+	s := &site{t: t, dir: t.TempDir(), spools: map[binnacle.NodeID]*spool{}}
 	for _, id := range f.Nodes {
 		s.spools[id] = &spool{connected: true}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/telemetry/activity"
+	tsmetrics "github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 	reference "github.com/binnacle-project/binnacle/internal/testing/fleet"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/otlp"
@@ -67,7 +68,12 @@ func TestLateTelemetryIsNoStop(t *testing.T) {
 // watchReference returns a Watcher of the small reference fleet, whose traffic ends after a time.
 func watchReference(t *testing.T, length time.Duration, delay func() time.Duration) (*Watcher, *reference.Simulation) {
 	var w *Watcher
-	live, err := activity.Open(activity.Options{Observe: func(x *tally.Export) { w.Observe(x) }})
+	store, err := tsmetrics.Open(tsmetrics.Options{Dir: t.TempDir(), History: 24 * time.Hour})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = store.Close() })
+	live, err := activity.Open(store, activity.Options{Observe: func(x *tally.Export) { w.Observe(x) }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,6 +85,7 @@ func watchReference(t *testing.T, length time.Duration, delay func() time.Durati
 	if err != nil {
 		t.Fatal(err)
 	}
+	running.Go(func() { _ = store.Run(t.Context()) })
 	running.Go(func() { _ = live.Run(t.Context()) })
 	running.Go(func() { _ = w.Run(t.Context()) })
 	f := reference.New(1, reference.Small)
@@ -88,7 +95,7 @@ func watchReference(t *testing.T, length time.Duration, delay func() time.Durati
 		time.AfterFunc(delay(), func() {
 			var m wire.Metrics
 			if err := m.Read(body, wire.Limits{Elements: 1 << 30, Attributes: 1 << 30, Depth: 100}); err == nil {
-				live.WriteMetrics(t.Context(), from, &m)
+				_, _, _ = store.WriteMetrics(t.Context(), from, &m) // It fails only after the test.
 			}
 		})
 		return otlp.Result{}, err

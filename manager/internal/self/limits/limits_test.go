@@ -28,18 +28,18 @@ func play(t *testing.T, series metrics.Options, streams activity.Options) *Watch
 	w := &Watch{Stat: diskspace.Stat, Dir: t.TempDir(), MaxSeries: series.MaxSeries, Name: func(id binnacle.NodeID) string { return "node " + string(id) }}
 	w.Heap = func() (int64, int64) { return 1e9, math.MaxInt64 }
 	series.Dir = filepath.Join(w.Dir, "metrics")
+	series.History = 24 * time.Hour
 	var err error
 	if w.Metrics, err = metrics.Open(series); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { w.Metrics.Close() })
-	if w.Activity, err = activity.Open(streams); err != nil {
+	if w.Activity, err = activity.Open(w.Metrics, streams); err != nil {
 		t.Fatal(err)
 	}
 	nodes, err := fleet.New(1, fleet.Small).Simulate(fleet.Options{Sink: otlp.SinkFuncs{
 		Metrics: func(ctx context.Context, from binnacle.Origin, m *wire.Metrics) (otlp.Result, error) {
 			_, _, err := w.Metrics.WriteMetrics(ctx, from, m)
-			w.Activity.WriteMetrics(ctx, from, m)
 			return otlp.Result{}, err
 		},
 	}})
@@ -65,8 +65,10 @@ func severities(w *Watch) map[string]api.Severity {
 
 func TestSeriesAndStreams(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		// The limits on streams apply to a manager that discards its samples.
+		counting := metrics.Options{Discard: true}
 		free := play(t, metrics.Options{}, activity.Options{})
-		series, streams := free.Metrics.SeriesInMemory(), free.Activity.StreamUsage()
+		series, streams := free.Metrics.SeriesInMemory(), play(t, counting, activity.Options{}).Activity.StreamUsage()
 		nodeSeries, nodeStreams := free.Metrics.Senders()[0].Series, 0
 		for _, n := range streams.BySender {
 			nodeStreams = max(nodeStreams, n)
@@ -76,15 +78,23 @@ func TestSeriesAndStreams(t *testing.T) {
 			total, nodes api.Severity
 		}{{75, "", ""}, {85, api.Warning, api.Warning}, {120, api.Critical, api.Warning}} {
 			limit := func(used int) int { return used * 100 / c.percent }
-			total := play(t, metrics.Options{MaxSeries: limit(series)}, activity.Options{MaxStreams: limit(streams.Streams)})
-			nodes := play(t, metrics.Options{MaxSeriesPerInstance: limit(nodeSeries)}, activity.Options{MaxStreamsPerSender: limit(nodeStreams)})
-			got, want := severities(total), map[string]api.Severity{"series": c.total, "streams": c.total, "series_per_node": c.nodes, "streams_per_node": c.nodes}
-			maps.Copy(got, severities(nodes))
+			watches := []*Watch{
+				play(t, metrics.Options{MaxSeries: limit(series)}, activity.Options{}),
+				play(t, metrics.Options{MaxSeriesPerInstance: limit(nodeSeries)}, activity.Options{}),
+				play(t, counting, activity.Options{MaxStreams: limit(streams.Streams)}),
+				play(t, counting, activity.Options{MaxStreamsPerSender: limit(nodeStreams)}),
+			}
+			got, want := map[string]api.Severity{}, map[string]api.Severity{"series": c.total, "streams": c.total, "series_per_node": c.nodes, "streams_per_node": c.nodes}
+			var lines []api.Trouble
+			for _, w := range watches {
+				maps.Copy(got, severities(w))
+				lines = append(lines, w.Troubles()...)
+			}
 			maps.DeleteFunc(want, func(_ string, s api.Severity) bool { return s == "" })
 			if !maps.Equal(got, want) {
 				t.Errorf("at %d %%: got %v; want %v", c.percent, got, want)
 			}
-			for _, line := range append(total.Troubles(), nodes.Troubles()...) {
+			for _, line := range lines {
 				text := line.Subject + " " + line.Text
 				if line.Key != "limit/disk" && (!strings.Contains(text, "node gw-0") || !strings.Contains(text, "endpoint /v1/") || strings.Contains(text, "has reached") != (c.percent > 100)) {
 					t.Errorf("at %d %%: got %q; want a node, an endpoint, and whether the limit is reached", c.percent, text)

@@ -38,28 +38,28 @@ func decodeCutovers(b []byte) (all cutovers, _ error) {
 	return all, in.Err()
 }
 
-// CutOver makes the views go on from the roll-ups that were written since the last call.
-// Open calls it. Nothing may have been written to the store since.
+// CutOver makes the views go on from the roll-ups that were written. Open calls it. A further call adds what
+// was written since, but only until the store has got its next export.
 func (db *DB) CutOver(ctx context.Context) error {
-	if db.o.Rollups == nil {
-		return nil
-	}
 	db.maintaining.Lock()
 	defer db.maintaining.Unlock()
 	all := slices.Clone(db.currentCutovers())
-	var before Cutover
-	if len(all) > 0 {
-		before = all[len(all)-1]
+	serial := db.currentMeta().serial
+	next := Cutover{Serial: serial}
+	isRepeated := len(all) > 0
+	if isRepeated {
+		next, all = all[len(all)-1], all[:len(all)-1]
 	}
-	s, lastValues := db.o.Rollups.Written(before.Last)
-	if s.Last <= before.Last {
+	if db.o.Rollups == nil || next.Serial != serial {
 		return nil
 	}
-	s.Serial = db.currentMeta().serial
-	if len(all) > 0 && s.Serial == before.Serial { // No export lies between the two, so they are one.
-		s.First, all = before.First, all[:len(all)-1]
-	} else if s.Serial == 0 {
-		s.First = 0 // The store is new, so no segment comes before.
+	written, lastValues := db.o.Rollups.Written(next.Last)
+	if written.Last <= next.Last {
+		return nil
+	}
+	next.Last = written.Last
+	if !isRepeated && serial != 0 { // In a new store, no segment comes before.
+		next.First = written.First
 	}
 	// A block must not have exports from both sides of the cutover.
 	if err := db.downsampleEach(ctx, func(p period, _ dirtyState) bool { return p.tier == minutes }); err != nil {
@@ -67,9 +67,9 @@ func (db *DB) CutOver(ctx context.Context) error {
 	}
 	return db.change(func() error {
 		b := db.newBatch()
-		b.deleteRange(rollupCheckpointKey(s.First), []byte{keyRollupCheckpoint + 1})
-		db.storeRollupCheckpoints(b, s.At(), lastValues)
-		db.cutovers = append(all, s)
+		b.deleteRange(rollupCheckpointKey(next.First), []byte{keyRollupCheckpoint + 1})
+		db.storeRollupCheckpoints(b, next.At(), lastValues)
+		db.cutovers = append(all, next)
 		b.set([]byte{keyCutovers}, db.cutovers.encode())
 		return db.commitLocked(b)
 	})

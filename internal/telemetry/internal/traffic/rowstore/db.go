@@ -35,7 +35,6 @@ const formatVersion = 1
 
 // Options configure a DB.
 type Options struct {
-	// Without Dir nothing is stored or can be read, and only a Follower gets the increases.
 	Dir string
 	// Retention is how long samples and steps of ten seconds are kept, and History the same for
 	// counts by hour or day.
@@ -50,9 +49,9 @@ type Options struct {
 	// Full reports whether the disk is too full to write. It may be nil.
 	Full func() bool
 
-	// CountedUntil returns the newest time after a given one at which traffic was stored
-	// elsewhere, or 0. It may be nil.
-	CountedUntil func(after int64) int64
+	// CountedUntil returns the newest time at which traffic was stored elsewhere, or 0. Only a new store
+	// asks. It may be nil.
+	CountedUntil func() int64
 	// Inherit returns the newest points of a sender that were stored elsewhere around a time, by
 	// the hash of their attribute sets' labels. The store counts from those. It may be nil.
 	Inherit func(sender labels.Labels, around int64) map[uint64]Inherited
@@ -162,11 +161,6 @@ func Open(o Options) (_ *DB, err error) {
 	db.mayServe = func(binnacle.NodeID) bool { return false }
 	db.maxHidden = math.MaxInt
 	db.maxHiddenEach = math.MaxInt
-	if db.volatile() {
-		db.clearLocked()
-		db.takeOverLocked()
-		return db, nil
-	}
 	db.dir = pebbledir.New(pebbledir.Options{
 		Dir: o.Dir, FS: db.fs, Store: "metrics/" + tally.StoreFolder, Content: "requests", Version: formatVersion,
 		Tuning: tuning, AwaitSpace: db.awaitSpace, Salvage: salvage, LostKeys: db.noteLostKeys, LostBatches: db.noteLostBatches, Now: time.Now, Log: o.Log,
@@ -193,8 +187,6 @@ func Open(o Options) (_ *DB, err error) {
 	}
 	return db, nil
 }
-
-func (db *DB) volatile() bool { return db.o.Dir == "" }
 
 // tuning suits values that are compressed already, and that the system's cache serves.
 func tuning() *pebble.Options {
@@ -229,10 +221,10 @@ func (db *DB) guard(f func() error) (err error) {
 func (db *DB) use(f func() error) error {
 	db.life.RLock()
 	defer db.life.RUnlock()
-	if !db.volatile() && db.dir.Err() != nil {
+	if db.dir.Err() != nil {
 		db.broken.Store(true)
 	}
-	if (db.pebble == nil && !db.volatile()) || db.broken.Load() {
+	if db.pebble == nil || db.broken.Load() {
 		return errUnavailable
 	}
 	return db.guard(f)
@@ -268,7 +260,7 @@ func (db *DB) commitLocked(b batch) error {
 
 // NoteAlive stores that the store is open now, and whose exports are being refused.
 func (db *DB) NoteAlive() error {
-	if db.volatile() || db.ahead.Load() {
+	if db.ahead.Load() {
 		return nil
 	}
 	return db.change(func() error {
@@ -370,7 +362,7 @@ func (db *DB) Size() (size int64) {
 func (db *DB) Close() error {
 	db.close()
 	var err error
-	flushes := !db.volatile() && !db.o.Full() && db.NoteAlive() == nil
+	flushes := !db.o.Full() && db.NoteAlive() == nil
 	db.syncing.Lock()
 	defer db.syncing.Unlock()
 	db.life.Lock()

@@ -169,7 +169,7 @@ func TestALateExportAcrossTheSwitch(t *testing.T) {
 		spooled := g.export()
 		time.Sleep(time.Minute)
 		s := newSite(t, func(o *rowstore.Options) {
-			o.CountedUntil = func(int64) int64 { return spooled.Time - 2*traffic.Second }
+			o.CountedUntil = func() int64 { return spooled.Time - 2*traffic.Second }
 		})
 		s.write(spooled)
 		s.wantTotal(begin, time.Now(), 100)

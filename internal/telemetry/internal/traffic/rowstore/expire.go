@@ -128,11 +128,6 @@ func (m *meta) expired(yield func(lower, upper []byte) bool) {
 // deleteBefore moves the times from which things are kept. It spares what downsampling still needs.
 func (db *DB) deleteBefore(from [numKept]int64) error {
 	return db.change(func() error {
-		if db.volatile() {
-			db.meta.kept = from
-			db.expireNamesLocked(db.newBatch())
-			return nil
-		}
 		r, err := db.newReaderLocked(context.Background())
 		if err != nil {
 			return err

@@ -197,7 +197,7 @@ func (db *DB) Follow(f Follower, maxHidden, maxHiddenEach int) {
 // exports that the state lacks are always in fresh blocks.
 func (db *DB) SaveState() error {
 	return db.change(func() error {
-		if db.follower == nil || db.volatile() || db.ahead.Load() || db.o.Full() {
+		if db.follower == nil || db.ahead.Load() || db.o.Full() {
 			return nil
 		}
 		b := db.newBatch()
@@ -209,9 +209,6 @@ func (db *DB) SaveState() error {
 
 // State returns the last state that was saved, or nil. It also returns when the store was last open, or 0.
 func (db *DB) State() (state []byte, closed int64, _ error) {
-	if db.volatile() {
-		return nil, 0, nil
-	}
 	err := db.change(func() error {
 		return eachKey(db.pebble, []byte{keyFollower}, []byte{keyFollower + 1}, func(_, stored []byte) (err error) {
 			in := traffic.NewDecoder(stored)

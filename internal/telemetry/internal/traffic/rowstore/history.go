@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -35,9 +34,6 @@ type keyRange struct{ lower, upper []byte }
 
 // CopyHistory implements tally.Store.
 func (db *DB) CopyHistory(ctx context.Context, dir string, limits tally.CopyLimits) (lacks tally.CopyLacks, _ error) {
-	if db.volatile() {
-		return lacks, errors.New("no traffic is stored")
-	}
 	err := db.use(func() error {
 		c, whole, err := db.beginCopy(ctx)
 		if err != nil {

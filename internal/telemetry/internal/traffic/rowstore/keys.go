@@ -144,12 +144,7 @@ func eachKey(from pebble.Reader, lower, upper []byte, f func(key, value []byte) 
 // A batch collects changes. Pebble fails them only in indexed batches, which these are not.
 type batch struct{ *pebble.Batch }
 
-func (db *DB) newBatch() batch {
-	if db.volatile() {
-		return batch{new(pebble.Batch)}
-	}
-	return batch{db.pebble.NewBatch()}
-}
+func (db *DB) newBatch() batch { return batch{db.pebble.NewBatch()} }
 
 func (b batch) set(key, value []byte)           { _ = b.Set(key, value, nil) }
 func (b batch) delete(key []byte)               { _ = b.Delete(key, nil) }

@@ -147,7 +147,7 @@ func (ls *losses) expire(b batch, before int64) {
 // storeLossesLocked commits the losses and absences that no export has carried to disk.
 func (db *DB) storeLossesLocked() error {
 	hasChanged := len(db.losses.changed) > 0 || db.absences.changed
-	if !hasChanged || db.volatile() || db.ahead.Load() || db.o.Full() {
+	if !hasChanged || db.ahead.Load() || db.o.Full() {
 		return nil
 	}
 	return db.commitLocked(db.newBatch())

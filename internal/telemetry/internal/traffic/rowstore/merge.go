@@ -170,7 +170,7 @@ func (db *DB) mergeNames(now int64) error {
 			db.mergeAttrSetsLocked(b, &r, c, now)
 		}
 		db.mergeProcessesLocked(b, &r, now)
-		if r.until == 0 || db.volatile() {
+		if r.until == 0 {
 			return b.Close()
 		}
 		return db.commitMergesLocked(b, &r)

@@ -15,7 +15,7 @@ type meta struct {
 	damaged, forgotten int64
 	kept               [numKept]int64
 	serial, exemplars  uint64
-	// IDs are not used again. Processes before firstProcess have missed exports, and get no more.
+	// IDs are not used again. Processes before firstProcess get no more exports; only older versions have raised it.
 	nextAttrSet, nextProcess, firstProcess uint32
 	// elsewhere has the times whose traffic was stored without it, in order.
 	elsewhere [][2]int64
@@ -164,15 +164,13 @@ func (db *DB) forgetTheFutureLocked(now int64) {
 	}
 }
 
-// takeOverLocked notes the time in which traffic was stored without the store: before it was
-// created, or while an older version ran. The rest of the time since it was closed is an absence.
+// takeOverLocked notes the time in which traffic was stored before the store was created. The time since it was
+// closed is an absence.
 func (db *DB) takeOverLocked() {
 	m := &db.meta
-	if db.o.CountedUntil != nil {
-		if until := db.o.CountedUntil(m.alive); until > m.alive+outage {
-			m.elsewhere = append(m.elsewhere, [2]int64{m.alive, until})
-			m.firstProcess = uint32(len(db.processes))
-			clear(db.senders)
+	if m.created == 0 && db.o.CountedUntil != nil {
+		if until := db.o.CountedUntil(); until != 0 {
+			m.elsewhere = [][2]int64{{0, until}}
 		}
 	}
 	m.created = cmp.Or(m.created, db.opened)

@@ -58,7 +58,6 @@ func (db *DB) stayAlive(now int64) error {
 	hasNoRetry := now-db.lastUnstored > retriesWithin
 	db.mu.Unlock()
 	switch {
-	case db.volatile():
 	case db.ahead.Load() && hasNoRetry && !db.o.Full():
 		db.broken.Store(true)
 		db.repair()

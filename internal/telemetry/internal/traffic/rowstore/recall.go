@@ -59,9 +59,6 @@ type recollection struct {
 
 // recall does not read again after a repair, because f would count twice.
 func (db *DB) recall(ctx context.Context, f func(*recollection) error) error {
-	if db.volatile() {
-		return nil
-	}
 	return db.readOnce(ctx, func(r *Reader) error {
 		return f(&recollection{Reader: r, processes: r.Senders(0, math.MaxInt64), heartbeats: map[uint32][]int64{}, exports: map[Slot]*Update{}})
 	})

@@ -16,7 +16,7 @@ const reopenPause = 10 * traffic.Second
 // repair reopens the store if a table is damaged or a write has failed, and reports whether it did.
 func (db *DB) repair() bool {
 	due := func() bool {
-		if db.volatile() || db.closing.Err() != nil {
+		if db.closing.Err() != nil {
 			return false
 		}
 		hasFailed := db.broken.Load() || db.dir.Err() != nil

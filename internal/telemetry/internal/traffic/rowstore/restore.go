@@ -40,10 +40,6 @@ func (db *DB) releaseLocked(p *process) {
 // restoreLocked rebuilds the streams of p from its rows. It does the same for the others in those
 // blocks that were running when the store was closed, since they will export soon.
 func (db *DB) restoreLocked(p *process) (err error) {
-	if db.volatile() {
-		db.wakeLocked(p)
-		return nil
-	}
 	r, err := db.newReaderLocked(context.Background())
 	if err != nil {
 		return err
@@ -105,7 +101,7 @@ func (db *DB) releaseIdleLocked(now int64) error {
 	db.settleLocked(now)
 	for p := range db.awake {
 		silence := p.silence()
-		unstored := db.volatile() || db.ahead.Load()
+		unstored := db.ahead.Load()
 		hasRoom := db.hidden < db.maxHidden/2
 		if unstored && hasRoom { // No rows could restore its streams.
 			silence = traffic.Hour

@@ -74,10 +74,6 @@ func (db *DB) storedUntilLocked() int64 {
 // beginUnstored decides what the follower gets of an export that is not stored.
 func (w *Writer) beginUnstored(arrival increases.Arrival) {
 	db, p := w.db, w.p
-	if db.volatile() { // No export comes again.
-		p.CloseGaps()
-		return
-	}
 	if !w.Service && arrival.Previous != 0 { // The export can be late, or have a long interval.
 		db.aheadSince = min(db.aheadSince, arrival.Previous)
 	}

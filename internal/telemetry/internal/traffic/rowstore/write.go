@@ -101,8 +101,6 @@ func (db *DB) Write(x Export, add func(*Writer)) error {
 		now := time.Now().UnixMilli()
 		db.noticePauseLocked(now)
 		switch {
-		case db.volatile():
-			x.Unstored = true
 		case x.Unstored:
 			db.lastUnstored = now
 			if !db.ahead.Swap(true) {

@@ -18,10 +18,13 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/logs/events"
 	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 	"github.com/binnacle-project/binnacle/internal/telemetry/activity"
+	tsmetrics "github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 	"github.com/binnacle-project/binnacle/internal/testing/fleet"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
 	"github.com/binnacle-project/binnacle/otlp"
 	"github.com/binnacle-project/binnacle/otlp/wire"
@@ -36,13 +39,10 @@ const (
 
 // watch plays w to a Watcher, and returns what that has shown.
 func watch(t *testing.T, w *world, via string) (seen []*episode) {
+	metrics.NewSet().NewSummary("first") // The first one starts a goroutine without end, which must not be in a bubble.
 	synctest.Test(t, func(t *testing.T) {
 		w.begin = time.Now().Add(2 * interval) // The nodes start first.
-		ctx, stop := context.WithCancel(t.Context())
-		var running sync.WaitGroup
-		defer running.Wait()
-		defer stop()
-		var live *activity.Aggregator
+		var watcher *incident.Watcher
 		o := watcherOptions(t, w)
 		if w.history != nil {
 			o.Traffic = w.history
@@ -50,24 +50,30 @@ func watch(t *testing.T, w *world, via string) (seen []*episode) {
 		if w.rollouts == nil {
 			o.Endpoints = nil
 		}
-		o.Incomplete = func(g binnacle.Group) time.Time {
-			if live == nil {
-				return time.Time{}
-			}
-			return live.IncompleteSince(g)
+		o.Incomplete = func(binnacle.Group) time.Time { return time.Time{} }
+		var store *tsmetrics.Store
+		var loops []func(context.Context) error
+		if via == viaReal {
+			store = openStore(t)
+			live := openActivity(t, w, store, func(x *tally.Export) { watcher.Observe(x) })
+			o.Incomplete = live.IncompleteSince
+			o.Traffic = storedTraffic{traffic.Embedded{Store: store}, live}
+			loops = append(loops, store.Run, live.Run)
 		}
+		ctx, stop := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		defer running.Wait()
+		defer stop()
 		watcher, err := incident.Open(ctx, o)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if via == viaReal {
-			live = openActivity(t, w, watcher)
-			running.Go(func() { _ = live.Run(ctx) })
+		for _, run := range append(loops, watcher.Run) {
+			running.Go(func() { _ = run(ctx) })
 		}
-		running.Go(func() { _ = watcher.Run(ctx) })
 		running.Go(func() { seen = follow(w, watcher.Current) })
 		if via == viaReal {
-			playReal(t, w, live, watcher)
+			playReal(t, w, store, watcher)
 		} else {
 			playDirect(t, w, watcher)
 		}
@@ -101,9 +107,24 @@ func watcherOptions(t *testing.T, w *world) incident.Options {
 	}
 }
 
-func openActivity(t *testing.T, w *world, to observer) *activity.Aggregator {
-	live, err := activity.Open(activity.Options{
-		Observe:  to.Observe,
+// storedTraffic is what a manager gives its Watcher to read.
+type storedTraffic struct {
+	traffic.Embedded
+	tally.Progress
+}
+
+func openStore(t *testing.T) *tsmetrics.Store {
+	store, err := tsmetrics.Open(tsmetrics.Options{Dir: t.TempDir(), History: 400 * 24 * time.Hour})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = store.Close() })
+	return store
+}
+
+func openActivity(t *testing.T, w *world, store *tsmetrics.Store, observe func(*tally.Export)) *activity.Aggregator {
+	live, err := activity.Open(store, activity.Options{
+		Observe:  observe,
 		Expected: func(id binnacle.NodeID) bool { return slices.Contains(w.Nodes[:w.size.Nodes], id) }, // Spare nodes leave in order.
 	})
 	if err != nil {
@@ -112,12 +133,12 @@ func openActivity(t *testing.T, w *world, to observer) *activity.Aggregator {
 	return live
 }
 
-// playReal sends the requests through the workers' instruments, OTLP and the activity.
-func playReal(t *testing.T, w *world, live *activity.Aggregator, to observer) {
+// playReal sends the requests through the workers' instruments, OTLP, the store of traffic and the activity.
+func playReal(t *testing.T, w *world, store *tsmetrics.Store, to observer) {
 	sim, err := w.Simulate(fleet.Options{Usage: to.ObserveUsage, Sink: otlp.SinkFuncs{
 		Metrics: func(ctx context.Context, from binnacle.Origin, m *wire.Metrics) (otlp.Result, error) {
-			live.WriteMetrics(ctx, from, m)
-			return otlp.Result{}, nil
+			rejected, message, err := store.WriteMetrics(ctx, from, m)
+			return otlp.Result{Rejected: rejected, Message: message}, err
 		},
 	}})
 	if err != nil {

@@ -25,7 +25,7 @@ var (
 	faultsFlag  = flag.Int("score.incidents", 40, "the incidents of each seed; a lower number replays the first ones")
 	daysFlag    = flag.Float64("score.days", 0.25, "the healthy days of each seed")
 	familyFlag  = flag.String("score.family", "", "a regular expression that chooses families of incidents")
-	viaFlag     = flag.String("score.via", viaDirect, "real (workers' instruments, OTLP and activity), direct (much faster), or stock (direct, with what a stock KrakenD sends)")
+	viaFlag     = flag.String("score.via", viaDirect, "real (workers' instruments, OTLP, the store and activity), direct (much faster), or stock (direct, with what a stock KrakenD sends)")
 	verboseFlag = flag.Bool("score.v", false, "print a line for each missed, wrong, split, late, lingering and false incident")
 
 	sizes = map[string]fleet.Size{"small": fleet.Small, "wide": fleet.Wide, "office": fleet.Office, "thin": fleet.Thin}

@@ -2,29 +2,19 @@ package activity
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
-	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
-// TestOnStore writes through the real store and asks PromQL, as gates and
-// dashboards do.
-func TestOnStore(t *testing.T) { inBubble(t, testOnStore) }
+// TestRollupsInAnEngine writes to a real store and asks PromQL, as gates and dashboards do.
+func TestRollupsInAnEngine(t *testing.T) { synctest.Test(t, testRollupsInAnEngine) }
 
-func testOnStore(t *testing.T) {
-	log := testkit.Log(t)
-	store, err := metrics.Open(metrics.Options{Dir: t.TempDir(), Log: log})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := store.Close(); err != nil {
-			t.Errorf("Close: %v", err)
-		}
-	})
-	dir := t.TempDir()
-	a := open(t, Options{Dir: dir, Rollups: OnStore(store, log)})
+func testRollupsInAnEngine(t *testing.T) {
+	store := openStore(t, metrics.Options{})
+	o := Options{Dir: t.TempDir(), Rollups: Engine(store)}
+	a := open(t, o)
 	now := time.Now()
 	n1, n2 := newFakeNode("n1"), newFakeNode("n2")
 	n2.form = "krakend"
@@ -71,8 +61,8 @@ func testOnStore(t *testing.T) {
 	}
 
 	// A new life reads its windows back.
-	a.Close()
-	b := open(t, Options{Dir: dir, Rollups: OnStore(store, log)})
+	closeStore(t, a.store)
+	b := open(t, o)
 	k := b.keys.get(keyID{kind: kindNode, node: "n2"})
 	if k == nil {
 		t.Fatal("refill: node n2 is not there")

@@ -18,19 +18,13 @@ import (
 	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 )
 
-// OnStore keeps roll-ups in the metrics store, as native histograms. A store with a history computes
-// them itself, and takes none. log may be nil.
-func OnStore(s *metrics.Store, log *slog.Logger) Rollups {
-	o := newOnStore(s, log)
-	o.computed = s.Traffic() != nil
-	return o
+// A tsdb has the roll-ups that older versions have written as series of the metrics store.
+type tsdb struct {
+	s   *metrics.Store
+	log *slog.Logger
 }
 
-// newOnStore returns the roll-ups that are series of the TSDB.
-func newOnStore(s *metrics.Store, log *slog.Logger) *onStore {
-	if log == nil {
-		log = slog.New(slog.DiscardHandler)
-	}
+func newTSDB(s *metrics.Store, log *slog.Logger) *tsdb {
 	for _, r := range views.Rollups {
 		meta := metrics.Metadata{Type: "histogram", Unit: "seconds", Help: r.Help}
 		if r.IsCounter() {
@@ -38,19 +32,11 @@ func newOnStore(s *metrics.Store, log *slog.Logger) *onStore {
 		}
 		s.Describe(r.Name, meta)
 	}
-	return &onStore{s: s, log: log}
+	return &tsdb{s: s, log: log}
 }
 
-type onStore struct {
-	s        *metrics.Store
-	log      *slog.Logger
-	computed bool
-}
-
-func (o *onStore) Append(samples []RollupSample) error {
-	if o.computed {
-		return nil
-	}
+// Append implements Rollups.
+func (o *tsdb) Append(samples []RollupSample) error {
 	b := o.s.Batch()
 	skipped := 0
 	var first error
@@ -90,15 +76,15 @@ func (o *onStore) Append(samples []RollupSample) error {
 // Source: Prometheus, model/value.
 var staleMarker = &histogram.Histogram{Schema: scale, Sum: math.Float64frombits(value.StaleNaN)}
 
-func (o *onStore) Select(ctx context.Context, metric string, from, to int64, f func(labels.Labels, int64, *histogram.Histogram) bool) error {
+// Select calls f for each stored sample of a metric with from <= t <= to (Unix ms), series after series, oldest first,
+// until f returns false. Stale markers are left out, and a number is the count of h. f may keep its labels but not h.
+func (o *tsdb) Select(ctx context.Context, metric string, from, to int64, f func(labels.Labels, int64, *histogram.Histogram) bool) error {
 	q, err := o.s.Queryable().Querier(from, to)
 	if err != nil {
 		return fmt.Errorf("read roll-up %s: %w", metric, err)
 	}
 	defer q.Close()
-	if !o.computed {
-		ctx = tally.WithoutStore(ctx)
-	}
+	ctx = tally.WithoutStore(ctx)
 	set := q.Select(ctx, false, &storage.SelectHints{Start: from, End: to}, labels.MustNewMatcher(labels.MatchEqual, model.MetricNameLabel, metric))
 	var it chunkenc.Iterator
 	var h *histogram.Histogram
