@@ -432,7 +432,8 @@ func (c *cluster) oneConnection(t *testing.T, streams int, encoding string, fram
 	return strings.Join(slices.Sorted(maps.Keys(status)), "+"), nil
 }
 
-// slowBodies opens so many requests and sends all but the last byte.
+// slowBodies opens so many requests, sends all but the last byte, and waits until the manager gives up. On a busy
+// machine, the sending alone can take longer than a body may stall.
 func (c *cluster) slowBodies(at int, body []byte) func(*testing.T) map[string]int {
 	return func(t *testing.T) map[string]int {
 		return crowd(at, at, func() string {
@@ -441,7 +442,7 @@ func (c *cluster) slowBodies(at int, body []byte) func(*testing.T) map[string]in
 				return "cut off"
 			}
 			defer conn.Close()
-			_ = conn.SetDeadline(time.Now().Add(10 * time.Second))
+			_ = conn.SetDeadline(time.Now().Add(testkit.Timeout))
 			fmt.Fprintf(conn, "POST /v1/traces HTTP/1.1\r\nHost: x\r\nContent-Type: application/x-protobuf\r\nContent-Length: %d\r\n\r\n", len(body))
 			go conn.Write(body[:len(body)-1])
 			resp, err := http.ReadResponse(bufio.NewReader(conn), nil)

@@ -9,14 +9,14 @@ import (
 )
 
 // Of returns the peak of a running process in bytes, or 0 if it has ended. It leaves out the pages of files, such as
-// the program, because a container drops those before it reaches its limit.
+// the program, because a container drops those before it reaches its limit. That includes files on a tmpfs.
 func Of(pid int) int64 {
 	p, err := procfs.NewProc(pid)
 	if err != nil {
 		return 0
 	}
 	status, _ := p.NewStatus() // It is zero after an error.
-	return int64(status.VmHWM - status.RssFile)
+	return int64(status.VmHWM - status.RssFile - status.RssShmem)
 }
 
 // Run runs a command, and returns its peak as of a moment before its end. The figure that Linux reports after the
