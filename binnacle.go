@@ -16,7 +16,7 @@ import (
 // Version is the version of this build, as reported by every binary, by
 // service.version of the project's own telemetry and by /v1/cluster. Raise it right
 // after each release, because a manager group elects its leader by it.
-const Version = "0.10.0"
+const Version = "0.11.0"
 
 // ClusterID names one cluster. The manager makes it at its first start from
 // the fingerprint of the cluster key; it never changes.

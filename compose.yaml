@@ -16,7 +16,7 @@ name: binnacle
 # credentials. Each component gets the one that it needs: gateways join.token, Grafana and
 # the traffic reader.token. admin.token stays with the manager.
 x-binnacle: &binnacle
-  image: binnacle:0.10.0
+  image: binnacle:0.11.0
   pull_policy: never # "credentials" builds it; several builds of one tag would clash
   restart: unless-stopped
 

@@ -96,7 +96,7 @@ func (c *Client) RecordBackendDeploy(ctx context.Context, d NewBackendDeploy) (R
 	return call[RecordedDeploys](ctx, c, http.MethodPost, "/v1/backend-deploys", d)
 }
 
-// DeploysWithBackends is Deploys with those of backends. Managers up to 0.9 know none.
+// DeploysWithBackends is Deploys with those of backends.
 func (c *Client) DeploysWithBackends(ctx context.Context, since, until time.Time) ([]Deploy, error) {
 	return c.deploys(ctx, since, until, url.Values{"backends": {"true"}})
 }

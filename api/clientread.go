@@ -101,7 +101,7 @@ type BackupOptions struct {
 	IncludeKey, IncludeTraffic bool
 	// WithoutUsage leaves out the usage of consumers and the budgets.
 	WithoutUsage bool
-	// Compressed compresses the control state. Versions up to 0.8 cannot restore such a backup.
+	// Compressed compresses the control state.
 	Compressed bool
 }
 
@@ -204,10 +204,6 @@ func (u *unreachable) Unwrap() []error { return []error{u.err, ErrUnreachable} }
 // send is http.Client.Do with the address in our own words.
 func (c *Client) send(req *http.Request) (*http.Response, error) {
 	resp, err := c.http.Do(req)
-	if err == nil && c.selection.isIgnoredIn(resp) {
-		resp.Body.Close()
-		return nil, errFiltersIgnored
-	}
 	if err == nil {
 		return resp, nil
 	}

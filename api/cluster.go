@@ -58,8 +58,7 @@ type Group struct {
 	Desired binnacle.Revision `json:"desired"`
 	// Current is the revision that the next edit changes; 0 if there is none.
 	Current binnacle.Revision `json:"current,omitempty"`
-	// Target is what the group runs once its rollouts have completed, and what a new rollout replaces. Managers
-	// of version 0.9 leave it out.
+	// Target is what the group runs once its rollouts have completed, and what a new rollout replaces.
 	Target *binnacle.Revision `json:"target,omitempty"`
 	// Git is the web address of a group that is managed in git. Such a group takes
 	// pushes and refuses edits.

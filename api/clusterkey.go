@@ -47,8 +47,6 @@ const (
 	NotMovedPending = "pending"
 	// NotMovedAway: it moves when it returns before the old key is ended.
 	NotMovedAway = "away"
-	// NotMovedTooOld: its version cannot change keys. Only managers up to 0.9.0 say so.
-	NotMovedTooOld = "too_old"
 	// NotMovedLeftBehind: the old key was ended without it.
 	NotMovedLeftBehind = "left_behind"
 )

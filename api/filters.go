@@ -73,24 +73,10 @@ func (q RequestQuery) FilterParams() (url.Values, error) {
 // ErrOlderManager is wrapped by the error of a call that the manager is too old to answer correctly.
 var ErrOlderManager = errors.New("the manager is too old")
 
-var errFiltersIgnored = fmt.Errorf("%w: it has ignored the filters of this query. Upgrade it", ErrOlderManager)
-
-// filtered is the answer to a query with filters.
-type filtered interface{ notices() []QueryNotice }
-
-func (l TrafficList) notices() []QueryNotice        { return l.Notices }
-func (d TrafficDifferences) notices() []QueryNotice { return d.Notices }
-func (l RequestList) notices() []QueryNotice        { return l.Notices }
-
-// callFiltered gets a path, which has a query, with the parameters of filters. A manager that applies
-// them answers with a list of notices. Any other answer is refused.
-func callFiltered[T filtered](ctx context.Context, c *Client, path string, params url.Values) (none T, _ error) {
-	if len(params) == 0 {
-		return call[T](ctx, c, http.MethodGet, path, nil)
+// callFiltered gets a path, which has a query, with the parameters of filters.
+func callFiltered[T any](ctx context.Context, c *Client, path string, params url.Values) (T, error) {
+	if len(params) > 0 {
+		path += "&" + params.Encode()
 	}
-	answer, err := call[T](ctx, c, http.MethodGet, path+"&"+params.Encode(), nil)
-	if err == nil && answer.notices() == nil {
-		return none, errFiltersIgnored
-	}
-	return answer, err
+	return call[T](ctx, c, http.MethodGet, path, nil)
 }

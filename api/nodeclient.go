@@ -69,7 +69,7 @@ func (r *Refusal) Unwrap() error { return r.Problem }
 // Enroll asks for membership. The transport needs no client certificate.
 func (c *NodeClient) Enroll(ctx context.Context, r EnrollRequest) (EnrollResponse, error) {
 	var out EnrollResponse
-	err := c.call(ctx, http.MethodPost, "/v1/enroll", rotationHeader(r.CanRotate), r, &out)
+	err := c.call(ctx, http.MethodPost, "/v1/enroll", nil, r, &out)
 	if err == nil && (out.NodeID == "" || out.Certificate == "" || out.CA == "") {
 		err = fmt.Errorf("POST %s/v1/enroll: the response lacks the node id, the certificate or the CA", c.base)
 	}
@@ -80,15 +80,8 @@ func (c *NodeClient) Enroll(ctx context.Context, r EnrollRequest) (EnrollRespons
 // and may have expired.
 func (c *NodeClient) Renew(ctx context.Context, r RenewRequest) (RenewResponse, error) {
 	var out RenewResponse
-	err := c.call(ctx, http.MethodPost, "/v1/renew", rotationHeader(r.CanRotate), r, &out)
+	err := c.call(ctx, http.MethodPost, "/v1/renew", nil, r, &out)
 	return out, err
-}
-
-func rotationHeader(canRotate bool) http.Header {
-	if !canRotate {
-		return nil
-	}
-	return http.Header{HeaderCanRotate: {"true"}}
 }
 
 // PlanPoll says what a poll already holds.

@@ -28,9 +28,6 @@ type EnrollRequest struct {
 	Address       string `json:"address"`
 	GossipAddress string `json:"gossip_address,omitempty"`
 	Version       string `json:"version"`
-	// CanRotate says that the node can use a cluster key other than the first. It is sent as
-	// HeaderCanRotate, which managers up to 0.9.0 require.
-	CanRotate bool `json:"-"`
 }
 
 // EnrollResponse answers it. Everything a node needs comes back.
@@ -55,8 +52,6 @@ type EnrollResponse struct {
 // which may have expired, says who asks.
 type RenewRequest struct {
 	CSR string `json:"csr"`
-	// CanRotate is as in EnrollRequest.
-	CanRotate bool `json:"-"`
 }
 
 // RenewResponse answers it.
@@ -109,8 +104,6 @@ const (
 	// for each start of the agent, and N counts up.
 	// In the response to a poll, it names the last report that the manager has.
 	HeaderReport = "Binnacle-Report"
-	// HeaderCanRotate carries CanRotate of an enrollment or a renewal.
-	HeaderCanRotate = "Binnacle-Can-Rotate"
 )
 
 // PlanRevision names the revision to run and proves it.

@@ -172,7 +172,7 @@ func (c *Client) RequestSummary(ctx context.Context, q RequestQuery) (RequestSum
 	return searchRequests[RequestSummary](ctx, c, "/v1/requests/summary", q)
 }
 
-func searchRequests[T filtered](ctx context.Context, c *Client, path string, q RequestQuery) (none T, _ error) {
+func searchRequests[T any](ctx context.Context, c *Client, path string, q RequestQuery) (none T, _ error) {
 	filters, err := q.FilterParams()
 	if err != nil {
 		return none, err

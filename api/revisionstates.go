@@ -93,20 +93,17 @@ type NodeRefusal struct {
 	Missing string `json:"missing,omitempty"`
 }
 
-// RollbackPlan calls GET /v1/groups/{g}/rollback. It fails as RollbackFrom would. Managers of version
-// 0.7 and before lack the route.
+// RollbackPlan calls GET /v1/groups/{g}/rollback. It fails as RollbackFrom would.
 func (c *Client) RollbackPlan(ctx context.Context, g binnacle.Group, from binnacle.Revision) (RollbackPlan, error) {
 	return call[RollbackPlan](ctx, c, http.MethodGet, groupPath(g, "/rollback?from="+from.String()), nil)
 }
 
-// ApplyDraft makes the own change of a draft that was left out in the current revision. Managers of
-// version 0.9 and before lack the route.
+// ApplyDraft makes the own change of a draft that was left out in the current revision.
 func (c *Client) ApplyDraft(ctx context.Context, g binnacle.Group, n binnacle.Revision, o EditOptions) (Edited, error) {
 	return c.edit(ctx, http.MethodPost, groupPath(g, "/revisions/"+n.String()+"/apply"), nil, o)
 }
 
-// DropDraft sets a draft aside with the edits on top of it, and keeps the drafts before it. Managers of
-// version 0.7 set those aside too.
+// DropDraft sets a draft aside with the edits on top of it, and keeps the drafts before it.
 func (c *Client) DropDraft(ctx context.Context, g binnacle.Group, n binnacle.Revision) error {
 	_, err := call[json.RawMessage](ctx, c, http.MethodPost, groupPath(g, "/revisions/"+n.String()+"/set-aside?drop=true"), nil)
 	return err

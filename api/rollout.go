@@ -31,7 +31,7 @@ type NewRollout struct {
 	// SkipPreview is a reason for rolling out without a required preview. The audit log keeps it.
 	SkipPreview string `json:"skip_preview,omitempty"`
 	// From, unless nil, is the Target of the group as the sender has seen it. The rollout is refused with status 409
-	// if it would replace another revision. It travels as a query parameter, which managers of version 0.9 ignore.
+	// if it would replace another revision. It travels as a query parameter.
 	From *binnacle.Revision `json:"-"`
 }
 

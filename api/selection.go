@@ -7,11 +7,12 @@ import (
 )
 
 // HeaderSelected is set on the responses of routes that select by the parameters service, environment and group.
+// Clients of 0.10.0 refuse a response without it.
 const HeaderSelected = "Binnacle-Selected"
 
 // Selecting returns a client whose calls list only what belongs to some services. f has the parameters service,
 // environment and group, and their exclusions. report gets the notices of each response, such as those about
-// unknown names. A call fails with ErrOlderManager if the manager has not applied f.
+// unknown names.
 func (c *Client) Selecting(f Filters, report func([]QueryNotice)) *Client {
 	if f == "" {
 		return c
@@ -31,10 +32,6 @@ func (s *selection) addTo(req *http.Request) {
 	if s != nil {
 		req.URL.RawQuery = strings.TrimPrefix(req.URL.RawQuery+"&"+string(s.filters), "&")
 	}
-}
-
-func (s *selection) isIgnoredIn(resp *http.Response) bool {
-	return s != nil && resp.StatusCode < http.StatusBadRequest && resp.Header.Get(HeaderSelected) == ""
 }
 
 func (s *selection) reportNotices(body []byte) {

@@ -9,7 +9,7 @@ import (
 const NoVersion = "none"
 
 // IfMatch returns a client whose changes fail with status 412 unless their object still has a version. An empty one
-// stands for NoVersion. Managers up to 0.9.0 state no versions, and ignore this.
+// stands for NoVersion.
 func (c *Client) IfMatch(version string) *Client {
 	conditional := *c
 	conditional.ifMatch = strconv.QuoteToASCII(cmp.Or(version, NoVersion))

@@ -3,15 +3,20 @@
 package e2e
 
 import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/testing/released"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
@@ -62,6 +67,34 @@ func TestAScriptNeedsConsentToOpenAnEndpoint(t *testing.T) {
 	}
 }
 
+// withoutProxyRule returns stored JSON as versions up to 0.9 have written it.
+func withoutProxyRule(stored []byte) []byte {
+	return bytes.ReplaceAll(stored, []byte(`"private_proxies"`), []byte(`"unknown"`))
+}
+
+// dropProxyRule removes that rule from the first revision of a stopped manager.
+func (c *cluster) dropProxyRule() {
+	store := statetest.Open(c.t, filepath.Join(c.dataDir(), "state"))
+	revision := must(store.List(c.t.Context(), "rollout/revisions/"))[0]
+	err := store.Txn(c.t.Context(), nil, []state.Op{state.OpPut(revision.Key, withoutProxyRule(revision.Value))})
+	if err := errors.Join(err, store.Close()); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+// dropProxyRule removes that rule from the files of a stopped node.
+func (n *node) dropProxyRule(t *testing.T) {
+	for _, name := range []string{"plan.json", "ledger.json"} {
+		path := filepath.Join(filepath.Dir(n.conf), "state", name)
+		_, body, _ := bytes.Cut(must(os.ReadFile(path)), []byte("\n"))
+		body = withoutProxyRule(body)
+		sealed := fmt.Appendf(nil, "binnacle-state v1 %s %x\n%s", name, sha256.Sum256(body), body)
+		if err := os.WriteFile(path, sealed, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 func TestAStoredRevisionKeepsItsRuleForAddresses(t *testing.T) {
 	testkit.Parallel(t)
 	backend, c := startBackends(t).healthy.URL, prepareManager(t)
@@ -69,11 +102,10 @@ func TestAStoredRevisionKeepsItsRuleForAddresses(t *testing.T) {
 		limit := map[string]any{"client_max_rate": 1, "every": "24h", "strategy": "ip"}
 		return jsonFile(t, fileWithEndpoint(backend, name, map[string]any{"qos/ratelimit/router": limit}))
 	}
-	c.programs = released.Build(t)
 	c.runManager()
 	c.must("config", "push", "--rollout=all", limited("stored"))
 	c.manager.stop(t)
-	c.programs = bin
+	c.dropProxyRule()
 	c.runManager()
 	n := c.addNode("gw", map[string]any{"version": 3})
 	c.waitStates(testkit.Timeout, map[string]api.NodeState{n.name: api.Alive})
@@ -112,12 +144,11 @@ func TestAStoredRevisionKeepsItsRuleForAddresses(t *testing.T) {
 	}
 	awaitCondition(api.CondProxyNotListed, true)
 
-	c.programs = released.Build(t)
 	upgraded := c.addNode("upgraded", map[string]any{"version": 3})
 	c.waitStates(testkit.Timeout, map[string]api.NodeState{n.name: api.Alive, upgraded.name: api.Alive})
 	c.waitApplied()
 	upgraded.stop(t)
-	c.programs = bin
+	upgraded.dropProxyRule(t)
 	c.runNode(upgraded)
 	testkit.WaitFor(t, "the upgraded node serves", listens(upgraded.addr))
 	testkit.WaitFor(t, "it has the rule of its revision", func() bool { return !isForgeable(upgraded) })

@@ -43,14 +43,16 @@ func inOwnNetwork(t *testing.T, body func()) {
 	mustRun(t, "env", marker+"=1", "unshare", "-rn", "sh", "-c", setup, must(os.Executable()), "-test.run=^"+strings.ReplaceAll(t.Name(), "/", "$/^")+"$", "-test.timeout=20m")
 }
 
+// keepEverything has the flags with which a manager lets nothing of an archive expire.
+var keepEverything = []string{"--forget-after=0", "--metrics-retention=876000h", "--traces-retention=876000h", "--traffic-retention=876000h"}
+
 // storedManager prepares a manager for the folder data of an unpacked archive.
 func storedManager(t *testing.T, dir, data string, port int, flags ...string) *cluster {
 	httpAddr, nodeAddr := fmt.Sprint("127.0.0.1:", port), fmt.Sprint("127.0.0.1:", port+1)
 	return &cluster{t: t, dir: dir, base: "http://" + httpAddr, nodeAPI: nodeAddr, args: append([]string{
 		"run", "--data-dir", filepath.Join(dir, data), "--tokens-dir", filepath.Join(dir, "tokens"),
 		"--http-addr", httpAddr, "--node-addr", nodeAddr, "--gossip-addr=off", "--otlp-grpc-addr=", "--otlp-http-addr=",
-		"--forget-after=0", "--metrics-retention=876000h", "--traces-retention=876000h", "--traffic-retention=876000h",
-	}, flags...)}
+	}, slices.Concat(keepEverything, flags)...)}
 }
 
 // runStoredNode starts a node of an unpacked archive, and waits until it serves path.

@@ -136,7 +136,7 @@ func (l *secretsLab) answers() map[string]string {
 		paths = append(paths, "/prometheus/api/v1/label/"+name+"/values")
 	}
 	for _, service := range []string{"shop", "traefik", "binnacle-gateway"} {
-		paths = append(paths, "/jaeger/api/traces?limit=200&service="+service, "/jaeger/api/services/"+service+"/operations")
+		paths = append(paths, tracesOf+service, "/jaeger/api/services/"+service+"/operations")
 	}
 	incidents := must(l.client.Incidents(l.t.Context(), time.Now().Add(-time.Hour), time.Now()))
 	for path, methods := range description.Paths {
@@ -194,7 +194,11 @@ func (l *secretsLab) wantNoSecrets(found, wanted map[string]string) {
 	}
 }
 
-const maskedRoute = "/tides?api_key=REDACTED"
+const (
+	maskedRoute = "/tides?api_key=REDACTED"
+	// tracesOf begins the search for all traces of a service.
+	tracesOf = "/jaeger/api/traces?limit=200&start=1&service="
+)
 
 func TestNoGatewayLeaksASecret(t *testing.T) {
 	testkit.Parallel(t)
@@ -234,36 +238,28 @@ func TestNoGatewayLeaksASecret(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.wantNoSecrets(found, map[string]string{
-		"viewer at /prometheus/api/v1/label/http_route/values":            maskedRoute,
-		"reader at /jaeger/api/traces?limit=200&service=shop":             "page=2",
-		"reader at /jaeger/api/traces?limit=200&service=traefik":          "page=2",
-		"reader at /jaeger/api/traces?limit=200&service=binnacle-gateway": "page=2",
+		"viewer at /prometheus/api/v1/label/http_route/values": maskedRoute,
+		"reader at " + tracesOf + "shop":                       "page=2",
+		"reader at " + tracesOf + "traefik":                    "page=2",
+		"reader at " + tracesOf + "binnacle-gateway":           "page=2",
 		"what was sent": maskedRoute, "traces/": maskedRoute, "metrics/": maskedRoute, "the backup": "/tides",
 	})
 }
 
-// The last release stores the secrets. The gateway goes on running through the upgrade and a further restart.
+// Version 0.9.0 has stored the secrets of a lab's stock gateway. Package metrics tests that their series go on.
 func TestStoredSecretsAreMaskedWhenTheyAreRead(t *testing.T) {
 	testkit.Parallel(t)
 	l := newSecretsLab(t)
-	l.programs = released.Build(t)
-	l.runManager()
-	direct := l.startStockGateway()
-	for _, programs := range []string{bin, bin, ""} {
-		for range 10 {
-			l.visitStockGateway(direct)
-		}
-		l.awaitCalls()
-		testkit.WaitFor(t, "spans have arrived", func() bool { return strings.Contains(l.must("requests", "--failed"), "/reset") })
-		if programs != "" {
-			l.manager.stop(t)
-			l.programs = programs
-			l.runManager()
-		}
+	stored := released.Archive{Commit: "9c902eb0", Name: "secrets"}.Unpack(t)
+	if err := os.CopyFS(l.dir, os.DirFS(stored)); err != nil {
+		t.Fatal(err)
 	}
+	l.args = append(l.args, keepEverything...)
+	l.runManager()
 	l.wantNoSecrets(l.answers(), map[string]string{
 		"viewer at /prometheus/api/v1/label/http_route/values": maskedRoute,
 		"reader at /jaeger/api/services/shop/operations":       maskedRoute,
-		"the backup": "/tides",
+		"reader at " + tracesOf + "shop":                       "page=2",
+		"the backup":                                           "/tides",
 	})
 }

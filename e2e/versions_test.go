@@ -6,15 +6,19 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/buildinfo"
 	"github.com/binnacle-project/binnacle/internal/testing/released"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
@@ -73,7 +77,8 @@ func TestMixedVersions(t *testing.T) {
 
 // TestRollingUpgrade replaces the managers of a group one by one under traffic, from the
 // last release to this version and back. After each step, a manager of the oldest version
-// leads, and every manager takes changes and has all earlier state and telemetry.
+// leads, and every manager takes changes and has all earlier state and telemetry. An optional
+// endpoint fails throughout, and its mark must hold at each manager.
 func TestRollingUpgrade(t *testing.T) {
 	testkit.Parallel(t)
 	old, backend := released.Build(t), startBackends(t).healthy.URL
@@ -86,9 +91,15 @@ func TestRollingUpgrade(t *testing.T) {
 		c.programs = old
 		g.add(name, c, "--join", a.nodeAPI, "--invitation-file", textFile(t, a.must("managers", "invite")))
 	}
+	ads := startOptionalBackend(t)
+	configWith := func(endpoints ...any) map[string]any {
+		config := strictConfig(backend)
+		config["endpoints"] = slices.Concat(config["endpoints"].([]any), endpoints, []any{passThrough("GET", "/ads", ads.URL)})
+		return config
+	}
 	for i, programs := range []string{bin, old} {
 		a.programs = programs
-		a.addNode(fmt.Sprint("gw-", i), strictConfig(backend))
+		a.addNode(fmt.Sprint("gw-", i), configWith())
 	}
 	g.awaitOldestLeader()
 	defer g.watchDiscovery(len(a.nodes))()
@@ -102,14 +113,21 @@ func TestRollingUpgrade(t *testing.T) {
 		}()
 	}
 
+	ads.markAndBreak(a)
+	g.awaitLoweredIncident()
+
 	var tokens []string
 	for step, programs := range []string{bin, bin, bin, old, old, old} {
 		name := g.except()[step%3]
 		replaced := g.by[name]
 		replaced.manager.stop(t)
+		if isLastOldMember := step == 2; isLastOldMember {
+			g.storeCapabilities(name, backend)
+		}
 		replaced.programs = programs
 		replaced.runManager()
 		t.Logf("step %d: replaced %s, and %s leads", step, name, g.awaitOldestLeader())
+		g.awaitLoweredIncident()
 
 		for _, c := range g.by {
 			token, err := c.client.CreateToken(t.Context(), api.NewToken{Kind: "join"})
@@ -118,9 +136,8 @@ func TestRollingUpgrade(t *testing.T) {
 			}
 			tokens = append(tokens, token.ID)
 		}
-		path, config := fmt.Sprint("/step-", step), strictConfig(backend)
-		config["endpoints"] = append(config["endpoints"].([]any), passThrough("GET", path, backend))
-		replaced.must("config", "push", "--rollout=all", "--yes", jsonFile(t, config))
+		path := fmt.Sprint("/step-", step)
+		replaced.must("config", "push", "--rollout=all", "--yes", jsonFile(t, configWith(passThrough("GET", path, backend))))
 		for _, n := range a.nodes {
 			if err := once(defaultClient, "http://"+n.addr+path); err != nil {
 				t.Fatalf("%s does not serve the new revision: %v", n.name, err)
@@ -137,6 +154,70 @@ func TestRollingUpgrade(t *testing.T) {
 			})
 		}
 	}
+}
+
+// An optionalBackend serves /ads until it is broken.
+type optionalBackend struct {
+	*httptest.Server
+	isBroken atomic.Bool
+}
+
+func startOptionalBackend(t *testing.T) *optionalBackend {
+	b := new(optionalBackend)
+	b.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if b.isBroken.Load() {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	}))
+	t.Cleanup(b.Close)
+	return b
+}
+
+// markAndBreak calls /ads at the nodes of c until the test ends. Once that is counted, it marks the endpoint as
+// optional, and breaks the backend.
+func (b *optionalBackend) markAndBreak(c *cluster) {
+	repeat(c.t, 100*time.Millisecond, func(int) {
+		for _, n := range c.nodes {
+			_ = once(defaultClient, "http://"+n.addr+"/ads") // It is meant to fail.
+		}
+	})
+	testkit.WaitFor(c.t, "the optional endpoint is counted", func() bool { return strings.Contains(c.must("traffic"), "/ads") })
+	c.must("marks", "optional", "GET", "/ads", "--yes")
+	b.isBroken.Store(true)
+}
+
+// awaitLoweredIncident waits until each manager has an incident that a mark has lowered. None may call it critical.
+func (g *managerGroup) awaitLoweredIncident() {
+	g.t.Helper()
+	for name, c := range g.by {
+		testkit.WaitFor(g.t, name+" has the incident of the optional endpoint", func() error {
+			list, err := c.client.Incidents(g.t.Context(), time.Time{}, time.Time{})
+			for _, in := range list {
+				isOfAds := slices.ContainsFunc(in.Endpoints, func(e api.IncidentEndpoint) bool { return e.Route == "/ads" })
+				if isOfAds && in.Severity == api.Critical {
+					g.t.Fatalf("%s ignores the mark: %+v", name, in)
+				}
+				if isOfAds && in.Until.IsZero() && in.Marked.Without == api.Critical {
+					return nil
+				}
+			}
+			return fmt.Errorf("got %+v, %v", list, err)
+		})
+	}
+}
+
+// storeCapabilities has a leader of this version store all that needs some version of each member. The member of the
+// last release must be stopped, because it would lead otherwise.
+func (g *managerGroup) storeCapabilities(stopped, backend string) {
+	g.t.Helper()
+	leader := g.by[g.await("one more failure", g.except(stopped)...)]
+	members := must(leader.client.Managers(g.t.Context())).Managers
+	if !slices.ContainsFunc(members, func(m api.Manager) bool { return m.Version == buildinfo.OldestPeer }) {
+		g.t.Fatalf("got the members %+v; want one of the last release", members)
+	}
+	leader.must("marks", "vital", "POST", "/x", "--yes")
+	leader.must("backends", "name", "shop", hostOf(backend))
+	leader.must("receivers", "add", "space", "--format", "googlechat", "--url", backend+"/space")
 }
 
 // awaitOldestLeader waits until the group is complete, knows who runs this version, and is

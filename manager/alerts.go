@@ -12,7 +12,6 @@ import (
 
 	"github.com/prometheus/prometheus/rules"
 
-	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting/evaluator"
 	"github.com/binnacle-project/binnacle/internal/alerting/notify"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall"
@@ -70,7 +69,7 @@ func (m *Manager) openOnCall(ctx context.Context, status operatorapi.Options) er
 			StoredPageURL: func() string { return m.receivers.PageURL() },
 			Damaged:       m.damaged, Log: m.opts.Log,
 		},
-		Marks:      marking.Options{Flags: o.Marks, Managers: func() []api.Manager { return m.group.Status(nil).Managers }},
+		Marks:      marking.Options{Flags: o.Marks},
 		Pipeline:   m.pipeline,
 		Objectives: m.objectives,
 		DataDir:    m.opts.DataDir,

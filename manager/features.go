@@ -1,7 +1,6 @@
 package manager
 
 import (
-	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/credentiallists"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/quotas"
@@ -17,7 +16,7 @@ import (
 // feature is one more row. All parts of the manager are open when this is called.
 func (m *Manager) features() []feature.Feature {
 	return []feature.Feature{
-		backendnames.API{Names: m.pipeline.BackendNames, Known: m.knownBackends, Managers: func() []api.Manager { return m.group.Status(nil).Managers }}.Feature(),
+		backendnames.API{Names: m.pipeline.BackendNames, Known: m.knownBackends}.Feature(),
 		(&backendnames.Learner{Names: m.pipeline.BackendNames, Traces: m.scanner(), Activity: m.activity, Log: m.log}).Feature(),
 		m.clockFeature(),
 		m.clearText.Feature(),

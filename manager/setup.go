@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/logs/eventsink"
 	"github.com/binnacle-project/binnacle/manager/health"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/heartbeat"
@@ -43,7 +42,6 @@ func (m *Manager) openSetup(ctx context.Context) (err error) {
 		CompleteURL:   m.prefix.Complete,
 		LastHeartbeat: m.heart.Last,
 		WhyWithheld:   m.heart.WhyWithheld,
-		Managers:      func() []api.Manager { return m.group.Status(nil).Managers },
 		Silence:       m.standby.Explain,
 		Record:        eventsink.Sink{Events: m.events, Log: m.log}.Record,
 		Log:           m.opts.Log,

@@ -104,7 +104,10 @@ func backendOrName(ctx context.Context, c *api.Client, text string) (_ binnacle.
 	if err != nil && !isUnknown {
 		return "", false, err
 	}
-	names, _ := c.BackendNames(ctx) // An older manager has none.
+	names, err := c.BackendNames(ctx)
+	if err != nil {
+		return "", false, err
+	}
 	var hosts []api.NamedHost
 	if i := slices.IndexFunc(names, func(n api.BackendName) bool { return n.Name == text }); i >= 0 {
 		hosts = names[i].Hosts

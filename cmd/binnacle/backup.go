@@ -21,8 +21,7 @@ import (
 )
 
 func newBackup(conn *connection) *cobra.Command {
-	var o backupRequest
-	var uncompressed bool
+	o := backupRequest{BackupOptions: api.BackupOptions{Compressed: true}}
 	cmd := &cobra.Command{
 		Use:   "backup FILE",
 		Short: "Save a backup of the cluster while the manager runs",
@@ -42,7 +41,6 @@ binnacle-manager restore reads the backup.`,
 			if err != nil {
 				return err
 			}
-			o.Compressed = !uncompressed
 			if !cmd.Flags().Changed("include-traffic") {
 				o.IncludeTraffic = !o.WithoutUsage
 				o.mayLackTraffic = true
@@ -82,7 +80,6 @@ binnacle-manager restore reads the backup.`,
 	cmd.Flags().BoolVar(&o.IncludeKey, "include-key", false, "include the cluster key, encrypted to the manager's --backup-recipient")
 	cmd.Flags().BoolVar(&o.IncludeTraffic, "include-traffic", false, "fail if the history of traffic cannot be included; =false leaves it out")
 	cmd.Flags().BoolVar(&o.WithoutUsage, "without-usage", false, "leave out usage, budgets and traffic, so that the backup fits a Kubernetes Secret")
-	cmd.Flags().BoolVar(&uncompressed, "uncompressed", false, "do not compress the control state, so that versions up to 0.8 can restore it")
 	return cmd
 }
 

@@ -129,7 +129,7 @@ func (c *connection) connect(t target, token string) (*api.Client, error) {
 	if c.managers, err = newFailover(t.Manager, hc); err != nil {
 		return nil, err
 	}
-	c.managers.next = &versionCheck{next: c.managers.next, managers: c.managers.managers, token: token}
+	c.managers.next = &versionCheck{next: c.managers.next, managers: c.managers.managers}
 	return api.NewClient(c.managers.current(), token, warningOfStale(&http.Client{Transport: c.managers}, os.Stderr))
 }
 

@@ -189,8 +189,6 @@ func (r *review) ofLosses(refusal *api.Problem) error {
 		return nil
 	case !r.isAttended():
 		return fmt.Errorf("%w: %s", errNoConsent, refusal.Error())
-	case len(refusal.Losses) == 0: // A manager of the last release does not list them.
-		printf(r.cmd.ErrOrStderr(), "! %v\n", refusal)
 	}
 	for _, loss := range refusal.Losses {
 		printf(r.cmd.ErrOrStderr(), "! the change %s\n", loss.Text)

@@ -36,9 +36,6 @@ func newToken(conn *connection) *cobra.Command {
 				t.Kind, t.Role = "api", "nobody"
 			}
 			t.Group = binnacle.Group(group)
-			if t.Kind == "join" && t.Group == "" && !t.AllGroups { // A manager of the last release would open all groups.
-				t.Group = binnacle.DefaultGroup
-			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				created, err := c.CreateToken(ctx, t)
 				if err != nil {

@@ -17,9 +17,8 @@ import (
 // parameters that it does not know, and so answer another question or make another change.
 type versionCheck struct {
 	next http.RoundTripper
-	// managers are the base URLs, and token is that of the caller or empty.
+	// managers are the base URLs.
 	managers []*url.URL
-	token    string
 
 	// passed has those of the managers that need no further check.
 	passed sync.Map
@@ -54,43 +53,28 @@ func (v *versionCheck) toCheck(to *url.URL) *url.URL {
 	return nil
 }
 
-// check passes a manager that does not tell its version. Either the caller's own request gets the better error,
-// or its token has only single rights. Package api still refuses an answer that has ignored a filter.
+// check asks a route that is cheap, and open to all. It passes an answer that is not a manager's, because the
+// caller's own request then gets the better error.
 func (v *versionCheck) check(ctx context.Context, manager *url.URL) error {
-	// The first route is cheap, and open to every token. Managers up to 0.9.0 state their version only at the second.
-	for _, path := range []string{"/healthz", "/v1/cluster"} {
-		version, status, err := v.askVersion(ctx, manager.String()+path)
-		switch {
-		case err != nil:
-			return err
-		case buildinfo.IsTooOld(version):
-			return fmt.Errorf("%w: the one at %s reports version %s, and this command needs %s or later. Upgrade it, or use the command of its release",
-				api.ErrOlderManager, manager.Redacted(), version, buildinfo.OldestPeer)
-		case version != "":
-			v.passed.Store(manager, true)
-			return nil
-		case status >= http.StatusInternalServerError: // It may tell at the next request.
-			return nil
-		}
-	}
-	v.passed.Store(manager, true)
-	return nil
-}
-
-func (v *versionCheck) askVersion(ctx context.Context, address string) (version string, status int, _ error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, manager.String()+"/healthz", nil)
 	if err != nil {
-		return "", 0, err
-	}
-	if v.token != "" {
-		req.Header.Set("Authorization", "Bearer "+v.token)
+		return err
 	}
 	resp, err := v.next.RoundTrip(req)
 	if err != nil {
-		return "", 0, err
+		return err
 	}
 	defer resp.Body.Close()
-	var answer struct{ Version string }
-	_ = json.NewDecoder(resp.Body).Decode(&answer) // An error page has no version.
-	return answer.Version, resp.StatusCode, nil
+	if resp.StatusCode >= http.StatusInternalServerError { // It may tell at the next request.
+		return nil
+	}
+	var health struct{ Status, Version string }
+	_ = json.NewDecoder(resp.Body).Decode(&health) // An error page has neither field.
+	statesNoVersion := health.Status == "ok" && health.Version == ""
+	if statesNoVersion || buildinfo.IsTooOld(health.Version) {
+		return fmt.Errorf("%w: the one at %s is of a version before %s. Upgrade it, or use the command of its release",
+			api.ErrOlderManager, manager.Redacted(), buildinfo.OldestPeer)
+	}
+	v.passed.Store(manager, true)
+	return nil
 }

@@ -24,12 +24,11 @@ func TestNoCommandReachesTooOldAManager(t *testing.T) {
 	} {
 		var reached atomic.Int32
 		out, code := runAt(t, responses{
-			"GET /healthz":    map[string]string{"status": "ok"},
-			"GET /v1/cluster": api.Cluster{Version: "0.7.0"},
-			"GET /readyz":     map[string]string{"status": "ok"},
-			"/":               func(http.ResponseWriter, *http.Request) { reached.Add(1) },
+			"GET /healthz": map[string]string{"status": "ok"},
+			"GET /readyz":  map[string]string{"status": "ok"},
+			"/":            func(http.ResponseWriter, *http.Request) { reached.Add(1) },
 		}, strings.Fields(command)...)
-		isExplained := strings.Contains(out, api.ErrOlderManager.Error()) && strings.Contains(out, "0.7.0")
+		isExplained := strings.Contains(out, api.ErrOlderManager.Error()) && strings.Contains(out, buildinfo.OldestPeer)
 		if code != exitFailed || !isExplained || reached.Load() > 0 {
 			t.Errorf("%s: got the exit code %d, %d calls and %q; want %d, none and the version", command, code, reached.Load(), out, exitFailed)
 		}
@@ -38,13 +37,10 @@ func TestNoCommandReachesTooOldAManager(t *testing.T) {
 
 func TestVersionCheckPassesOtherManagers(t *testing.T) {
 	refuse := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }
-	unasked := func(http.ResponseWriter, *http.Request) {
-		t.Error("the cluster was read, although the version was known")
-	}
 	for name, manager := range map[string]responses{
-		"this version":              {"GET /healthz": map[string]string{"version": binnacle.Version}, "GET /v1/cluster": unasked},
-		"the last release":          {"GET /v1/cluster": api.Cluster{Version: buildinfo.OldestPeer}},
-		"a token of a single right": {"GET /v1/cluster": refuse},
+		"this version":     {"GET /healthz": map[string]string{"status": "ok", "version": binnacle.Version}},
+		"the last release": {"GET /healthz": map[string]string{"status": "ok", "version": buildinfo.OldestPeer}},
+		"a proxy's guard":  {"GET /healthz": refuse},
 	} {
 		manager["GET /v1/nodes"] = api.List[api.Node]{Items: []api.Node{{Name: "gw-1"}}}
 		if out, code := runAt(t, manager, "nodes"); code != 0 || !strings.Contains(out, "gw-1") {
@@ -79,21 +75,5 @@ func TestTooOldAManagerIsPassedOver(t *testing.T) {
 	}
 	if err := post(old, current); err != nil || !slices.Equal(reached, []string{binnacle.Version}) {
 		t.Errorf("an old and a current manager: reached %v with the error %v; want only the current one", reached, err)
-	}
-}
-
-// In a group, a manager can pass a call on to an older leader.
-func TestIgnoredFiltersGiveNoAnswer(t *testing.T) {
-	manager := responses{
-		"GET /healthz":     map[string]string{"version": binnacle.Version},
-		"GET /v1/nodes":    api.List[api.Node]{Items: []api.Node{{Name: "gw-1"}}},
-		"GET /v1/traffic":  api.TrafficList{Rows: []api.TrafficRow{{Group: "gw-1"}}},
-		"GET /v1/requests": api.RequestList{},
-	}
-	for _, command := range []string{"nodes --service shop", "traffic --not-status 404", "requests --route-prefix /a"} {
-		out, code := runAt(t, manager, strings.Fields(command)...)
-		if code != exitFailed || !strings.Contains(out, api.ErrOlderManager.Error()) || strings.Contains(out, "gw-1") {
-			t.Errorf("%s: got the exit code %d and %q; want only the error", command, code, out)
-		}
 	}
 }

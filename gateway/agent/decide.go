@@ -23,7 +23,7 @@ func comparePlans(held *api.Plan, got api.Plan) planOrder {
 		return planNew
 	case held.Newer(got):
 		return planOlder
-	case hasPrivateProxies(got) && !hasPrivateProxies(*held): // An agent of the last release has saved it without that field.
+	case hasPrivateProxies(got) && !hasPrivateProxies(*held): // An agent up to 0.9 has stored it without that field.
 		return planNew
 	}
 	return planSame

@@ -107,7 +107,7 @@ func (a *Agent) enrollOnce(ctx context.Context, key ed25519.PrivateKey) (*identi
 		id, resp, err := a.enrollAt(ctx, api.NewNodeClient(addr, rt), api.EnrollRequest{
 			TokenID: tok.ID, Secret: tok.Secret, CSR: string(csr),
 			Name: a.opts.Name, Group: a.opts.Group, Labels: a.opts.Labels,
-			Address: a.advertised(), GossipAddress: a.gossipAdvertised(), Version: binnacle.Version, CanRotate: true,
+			Address: a.advertised(), GossipAddress: a.gossipAdvertised(), Version: binnacle.Version,
 		}, key)
 		if err == nil {
 			return id, resp, nil
@@ -164,7 +164,7 @@ func (a *Agent) renew(ctx context.Context, id *identity, c *api.NodeClient) (*id
 	}
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
-	resp, err := c.Renew(ctx, api.RenewRequest{CSR: string(csr), CanRotate: true})
+	resp, err := c.Renew(ctx, api.RenewRequest{CSR: string(csr)})
 	if err != nil {
 		return nil, err
 	}

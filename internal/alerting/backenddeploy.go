@@ -7,8 +7,8 @@ import (
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
-// The sentence about the deploy of a backend has deployPhrases, and ends with coincidence.
-const deployPhrases, coincidence = 5, ", which may be a coincidence."
+// deployPhrases is the length of the sentence about the deploy of a backend.
+const deployPhrases = 5
 
 // BackendDeployPhrases returns the sentence with which the change of an episode names the deploy of a backend.
 // It begins with a space.
@@ -18,16 +18,15 @@ func BackendDeployPhrases(d api.BackendDeploy) []api.Phrase {
 
 	what := fmt.Sprintf("Version %s of backend %s", words.Clip(d.Version, maxVersionBytes), d.Backend)
 	link := fmt.Sprint("/deploys/", d.ID)
-	phrases := [deployPhrases]api.Phrase{{Text: " "}, {Text: what, Link: link}, {Text: " was deployed at "}, {Time: d.Started}, {Text: coincidence}}
+	phrases := [deployPhrases]api.Phrase{{Text: " "}, {Text: what, Link: link}, {Text: " was deployed at "}, {Time: d.Started}, {Text: ", which may be a coincidence."}}
 	return phrases[:]
 }
 
-// CutBackendDeploy divides the change of an episode before that sentence. It goes by the words, because a manager of
-// version 0.9 keeps those and drops the deploy's id.
-func CutBackendDeploy(change []api.Phrase) (rest, deploy []api.Phrase) {
-	i := len(change) - deployPhrases
-	if i < 0 || change[len(change)-1].Text != coincidence {
+// CutBackendDeploy divides the change of an episode before that sentence. id is that of the deploy, or 0 without one.
+func CutBackendDeploy(change []api.Phrase, id uint64) (rest, deploy []api.Phrase) {
+	if id == 0 {
 		return change, nil
 	}
+	i := max(len(change)-deployPhrases, 0)
 	return change[:i], change[i:]
 }

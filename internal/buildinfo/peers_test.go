@@ -8,8 +8,8 @@ import (
 
 func TestIsTooOld(t *testing.T) {
 	for version, want := range map[string]bool{
-		"0.1.0": true, "0.7.0": true,
-		OldestPeer: false, binnacle.Version: false, "0.11.0": false, "1.0.0": false,
+		"0.1.0": true, "0.9.0": true,
+		OldestPeer: false, binnacle.Version: false, "0.100.0": false, "1.0.0": false,
 		"": false, "undefined": false,
 	} {
 		if got := IsTooOld(version); got != want {

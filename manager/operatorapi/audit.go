@@ -18,7 +18,7 @@ func (a *API) audited(rt feature.Route, next httpkit.HandlerFunc) httpkit.Handle
 	always := rt.Changes() || rt.Audited
 	return func(w http.ResponseWriter, r *http.Request) error {
 		changes := always // a login changes something on a route that only reads otherwise
-		c := &feature.Call{Caller: access.Principal{Name: "anonymous"}, Searches: a.searches}
+		c := &feature.Call{Caller: access.Principal{Name: "anonymous"}, Managers: a.members, Searches: a.searches}
 		target := "" // before the call, which may delete it
 		answer := &httpstatus.Writer{ResponseWriter: w, Status: http.StatusOK}
 		if changes {

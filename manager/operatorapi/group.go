@@ -26,6 +26,14 @@ func (a *API) atLeader(rt feature.Route, local httpkit.HandlerFunc) httpkit.Hand
 	}
 }
 
+// members returns the managers of the group, or none if this one can have no group.
+func (a *API) members() []api.Manager {
+	if a.Group == nil {
+		return nil
+	}
+	return a.Group.Status(nil).Managers
+}
+
 // cutOffSince returns since when this manager has been cut off from its group, or the zero time.
 func (a *API) cutOffSince() time.Time {
 	if a.Group == nil {

@@ -37,10 +37,6 @@ type heartbeat struct {
 	Members []string `json:"members,omitempty"`
 	// ClusterKey is the fingerprint of its newest key.
 	ClusterKey string `json:"cluster_key,omitempty"`
-	// Sparse and Receivers are always set. Managers of 0.9.0 take a member without them for one that reads
-	// neither sparse exports nor stored receivers.
-	Sparse    bool `json:"sparse,omitempty"`
-	Receivers bool `json:"receivers,omitempty"`
 	// The rest is missing while it starts.
 	Epoch    uint64             `json:"epoch,omitempty"`
 	HTTPAddr string             `json:"http_addr,omitempty"`
@@ -72,8 +68,7 @@ type view struct {
 
 func (ro *roster) ownHeartbeat() heartbeat {
 	h := heartbeat{ID: ro.id.ID, Version: binnacle.Version, Commit: buildinfo.Commit(), Started: ro.started, Now: time.Now(), Members: ro.o.Join.Members}
-	h.ClusterKey, h.Sparse = ro.o.Authority.Newest().Fingerprint(), true
-	h.Receivers = true
+	h.ClusterKey = ro.o.Authority.Newest().Fingerprint()
 	local := ro.local.Load()
 	if local == nil {
 		return h

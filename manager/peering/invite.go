@@ -40,8 +40,6 @@ type invitation struct {
 
 type keyRequest struct {
 	Invitation string `json:"invitation,omitempty"`
-	// CanRotate is always set. Managers of 0.9.0 give no rotated key without it.
-	CanRotate bool `json:"can_rotate,omitempty"`
 }
 
 // clusterKey is what makes a manager one of the cluster, as PEM.

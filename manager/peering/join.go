@@ -62,7 +62,6 @@ func (j Join) FetchKey(ctx context.Context, dataDir string, log *slog.Logger) (J
 	if err != nil {
 		return j, err
 	}
-	q.CanRotate = true
 	var key clusterKey
 	if err := j.ask(ctx, newClient(config), pathKey, q, &key, log); j.OrCreate && errors.Is(err, errNobody) {
 		log.Warn("no manager in --join responds; creating a new cluster", "err", err)

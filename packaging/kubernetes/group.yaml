@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 data:
   krakend.json: |
     {
@@ -38,7 +38,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   replicas: 3
   minReadySeconds: 10
@@ -55,7 +55,7 @@ spec:
         app.kubernetes.io/name: binnacle
         app.kubernetes.io/instance: "binnacle"
         app.kubernetes.io/component: gateway
-        app.kubernetes.io/version: "0.10.0"
+        app.kubernetes.io/version: "0.11.0"
       annotations:
         checksum/config: "e8d58ee54ab3385a82a16a425b26c1122e1e9404b25c54cfa62dd7989f766930"
     spec:
@@ -89,7 +89,7 @@ spec:
       terminationGracePeriodSeconds: 40
       containers:
         - name: gateway
-          image: "binnacle-gateway:0.10.0"
+          image: "binnacle-gateway:0.11.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -170,7 +170,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
   annotations: {}
 spec:
   type: ClusterIP
@@ -190,7 +190,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   clusterIP: None
   selector:
@@ -209,7 +209,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -228,7 +228,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: manager
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 data:
   binnacle-manager-0.yaml: |
     name: binnacle-manager-0
@@ -291,7 +291,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: manager
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   replicas: 3
   serviceName: binnacle-manager-peers
@@ -309,7 +309,7 @@ spec:
         app.kubernetes.io/name: binnacle
         app.kubernetes.io/instance: "binnacle"
         app.kubernetes.io/component: manager
-        app.kubernetes.io/version: "0.10.0"
+        app.kubernetes.io/version: "0.11.0"
       annotations:
         checksum/config: "8b8b0ab05b93c93184a6a23f93b925acf700a7e8842e74458b80168026ee2d39"
     spec:
@@ -343,7 +343,7 @@ spec:
       terminationGracePeriodSeconds: 60
       containers:
         - name: manager
-          image: "binnacle-manager:0.10.0"
+          image: "binnacle-manager:0.11.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -425,7 +425,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: manager
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
   annotations: {}
 spec:
   type: ClusterIP
@@ -448,7 +448,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: manager
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   clusterIP: None
   # Managers must find each other before they are ready.
@@ -469,7 +469,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: manager
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   maxUnavailable: 1
   selector:
@@ -487,7 +487,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: manager
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   podSelector:
     matchLabels:
@@ -528,7 +528,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   podSelector:
     matchLabels:
@@ -561,7 +561,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: rollout
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 data:
   krakend.json: |
     {
@@ -579,7 +579,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: rollout
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
   annotations:
     argocd.argoproj.io/hook: Sync
     argocd.argoproj.io/hook-delete-policy: BeforeHookCreation
@@ -599,7 +599,7 @@ spec:
         app.kubernetes.io/name: binnacle
         app.kubernetes.io/instance: "binnacle"
         app.kubernetes.io/component: rollout
-        app.kubernetes.io/version: "0.10.0"
+        app.kubernetes.io/version: "0.11.0"
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -614,7 +614,7 @@ spec:
       restartPolicy: Never
       containers:
         - name: push
-          image: "binnacle-manager:0.10.0"
+          image: "binnacle-manager:0.11.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:

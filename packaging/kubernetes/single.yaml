@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 data:
   krakend.json: |
     {
@@ -38,7 +38,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   replicas: 3
   minReadySeconds: 10
@@ -55,7 +55,7 @@ spec:
         app.kubernetes.io/name: binnacle
         app.kubernetes.io/instance: "binnacle"
         app.kubernetes.io/component: gateway
-        app.kubernetes.io/version: "0.10.0"
+        app.kubernetes.io/version: "0.11.0"
       annotations:
         checksum/config: "e8d58ee54ab3385a82a16a425b26c1122e1e9404b25c54cfa62dd7989f766930"
     spec:
@@ -89,7 +89,7 @@ spec:
       terminationGracePeriodSeconds: 40
       containers:
         - name: gateway
-          image: "binnacle-gateway:0.10.0"
+          image: "binnacle-gateway:0.11.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -170,7 +170,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
   annotations: {}
 spec:
   type: ClusterIP
@@ -190,7 +190,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   clusterIP: None
   selector:
@@ -209,7 +209,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -228,7 +228,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: manager
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 data:
   binnacle-manager-0.yaml: |
     name: binnacle-manager-0
@@ -254,7 +254,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: manager
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   replicas: 1
   serviceName: binnacle-manager-peers
@@ -272,7 +272,7 @@ spec:
         app.kubernetes.io/name: binnacle
         app.kubernetes.io/instance: "binnacle"
         app.kubernetes.io/component: manager
-        app.kubernetes.io/version: "0.10.0"
+        app.kubernetes.io/version: "0.11.0"
       annotations:
         checksum/config: "5e169c1b8a04450580173921d8deecc43571c34d67e9ca2c6f8a0bbefe0e780d"
     spec:
@@ -306,7 +306,7 @@ spec:
       terminationGracePeriodSeconds: 60
       containers:
         - name: manager
-          image: "binnacle-manager:0.10.0"
+          image: "binnacle-manager:0.11.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -385,7 +385,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: manager
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
   annotations: {}
 spec:
   type: ClusterIP
@@ -408,7 +408,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: manager
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   clusterIP: None
   # Managers must find each other before they are ready.
@@ -429,7 +429,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: manager
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   podSelector:
     matchLabels:
@@ -470,7 +470,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 spec:
   podSelector:
     matchLabels:
@@ -503,7 +503,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: rollout
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
 data:
   krakend.json: |
     {
@@ -521,7 +521,7 @@ metadata:
     app.kubernetes.io/name: binnacle
     app.kubernetes.io/instance: "binnacle"
     app.kubernetes.io/component: rollout
-    app.kubernetes.io/version: "0.10.0"
+    app.kubernetes.io/version: "0.11.0"
   annotations:
     argocd.argoproj.io/hook: Sync
     argocd.argoproj.io/hook-delete-policy: BeforeHookCreation
@@ -541,7 +541,7 @@ spec:
         app.kubernetes.io/name: binnacle
         app.kubernetes.io/instance: "binnacle"
         app.kubernetes.io/component: rollout
-        app.kubernetes.io/version: "0.10.0"
+        app.kubernetes.io/version: "0.11.0"
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -556,7 +556,7 @@ spec:
       restartPolicy: Never
       containers:
         - name: push
-          image: "binnacle-manager:0.10.0"
+          image: "binnacle-manager:0.11.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:

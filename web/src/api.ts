@@ -1384,7 +1384,7 @@ export interface Group {
   desired: number;
   /** `current` is the revision that the next edit changes; 0 if there is none. */
   current?: number;
-  /** `target` is what the group runs once its rollouts have completed, and what a new rollout replaces. Managers of version 0.9 leave it out. */
+  /** `target` is what the group runs once its rollouts have completed, and what a new rollout replaces. */
   target?: number;
   /** `git` is the web address of a group that is managed in git. Such a group takes pushes and refuses edits. */
   git?: string;

@@ -90,7 +90,7 @@ func (m message) lineOf(n notice) chatLine {
 		}
 		return chatLine{state, text.String(), n.Incident.ID}
 	case n.step == stepOrigin && p != nil:
-		_, deploy := alerting.CutBackendDeploy(p.Change)
+		_, deploy := alerting.CutBackendDeploy(p.Change, p.BackendDeploy)
 		deployed := (&api.Health{Summary: deploy}).Sentence(utcClock)
 		text = layout{service: text.service, sentence: short(api.OriginSentence(p.Origins) + " " + deployed + " This is incident " + n.Incident.ID + ".")}
 		return chatLine{stateOrigin, text.String(), n.Incident.ID}

@@ -65,9 +65,6 @@ func Check(s api.ReceiverSettings) error {
 // OutlastsRemoval reports whether a receiver keeps a state for each alert, which only an end closes.
 func (s Stored) OutlastsRemoval() bool { return s.Settings.Format == formatPagerDuty }
 
-// IsNewFormat reports whether a manager of 0.9.0 cannot send to a stored receiver with some settings.
-func IsNewFormat(s api.ReceiverSettings) bool { return s.Format == formatGoogleChat }
-
 // Destination is the destination of a receiver with some valid settings.
 func Destination(s api.ReceiverSettings) string {
 	t, _, _ := Stored{ID: "any", Settings: s}.read() // The caller has checked them.

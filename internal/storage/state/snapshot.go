@@ -82,7 +82,7 @@ func (s *Store) Snapshot(ctx context.Context, w io.Writer) error {
 	return nil
 }
 
-// CompressedSnapshot is Snapshot in a smaller form, which versions up to 0.8 cannot read.
+// CompressedSnapshot is Snapshot in a smaller form.
 func (s *Store) CompressedSnapshot(ctx context.Context, w io.Writer) error {
 	// Nothing reaches w before the first keys do, so that a server can still report an early error.
 	buf := bufio.NewWriterSize(w, 64<<10)

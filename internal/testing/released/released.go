@@ -30,8 +30,14 @@ var Commits = strings.Fields(commitList)
 // Last is the release whose programs and names this version works with.
 var Last = Commits[len(Commits)-1]
 
+//go:embed withdrawn.txt
+var withdrawnList string
+
+// Withdrawn has the entries of the last release's lists that this version has removed on purpose.
+var Withdrawn = strings.FieldsFunc(withdrawnList, func(r rune) bool { return r == '\n' })
+
 // Newest is a time shortly after the last data were recorded.
-var Newest = time.Date(2027, 1, 5, 6, 33, 0, 0, time.UTC)
+var Newest = time.Date(2027, 1, 9, 13, 55, 0, 0, time.UTC)
 
 //go:embed testdata
 var files embed.FS
@@ -77,11 +83,11 @@ func List(t testing.TB, name string) []string {
 	return strings.Split(strings.TrimSpace(text), "\n")
 }
 
-// Require fails the test for each entry of a list that is not present.
+// Require fails the test for each entry of a list that is neither present nor withdrawn.
 func Require(t testing.TB, list string, present func(entry string) bool) {
 	t.Helper()
 	for _, entry := range List(t, list) {
-		if !present(entry) {
+		if !present(entry) && !slices.Contains(Withdrawn, entry) {
 			t.Errorf("%s: %q was released, and is missing or has changed; CONTRIBUTING.md says when it may", list, entry)
 		}
 	}

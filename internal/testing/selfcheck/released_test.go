@@ -1,6 +1,7 @@
 package selfcheck
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -33,6 +34,18 @@ func TestReleasedRoutes(t *testing.T) {
 		was, now := strings.Split(callers, " or "), strings.Split(cell, " or ") // a role, then rights
 		return slices.Contains(roles[:slices.Index(roles, was[0])+1], now[0]) && subset(was[1:], now[1:])
 	})
+}
+
+func TestWithdrawnNamesHaveAnUpgradeStep(t *testing.T) {
+	lastName := regexp.MustCompile(`--[\w-]+|\w+ (?:field|const|func|method|type|var)\b|^\S+$`)
+	changes := strings.Split(readText(t, "CHANGELOG.md"), "\n## ")[1]
+	steps := readText(t, "docs/upgrading.md")
+	for _, entry := range released.Withdrawn {
+		name, _, _ := strings.Cut(cmp.Or(lastName.FindString(entry), entry), " ")
+		if !strings.Contains(changes, "`"+name+"`") || !strings.Contains(steps, name) {
+			t.Errorf("%q is withdrawn; want `%s` in the newest part of the changelog, and a step in docs/upgrading.md", entry, name)
+		}
+	}
 }
 
 func TestReleasedEvents(t *testing.T) {

@@ -3,6 +3,7 @@ package feature
 import (
 	"context"
 
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/manager/access"
 )
@@ -17,6 +18,9 @@ type Call struct {
 
 	// Versions is nil unless the route is Versioned.
 	Versions Versions
+
+	// Managers returns those of the group, for Require. It is nil outside a route.
+	Managers func() []api.Manager
 
 	// Selection and Services are read by Selected and Services.
 	Selection Selection

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/heartbeat"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/receivers"
 )
@@ -32,7 +33,6 @@ func onInternet(n *internet) func(*manager) {
 			store, err := receivers.Open(ctx, receivers.Options{
 				State: m.state, Notifier: m.oncall.Notifier, LastHeartbeat: heart.Last, WhyWithheld: heart.WhyWithheld, Log: m.log,
 				CompleteURL: func(address string) string { return address },
-				Managers:    func() []api.Manager { return nil },
 				Record:      func(context.Context, api.Event) {},
 			})
 			check(m.t, err)
@@ -114,9 +114,7 @@ func selects(s api.ReceiverSettings, p site) bool {
 }
 
 func TestACriticalAlertIsTakenOrTheHeartbeatStops(t *testing.T) {
-	const seeds = 16
-
-	for seed := range uint64(seeds) {
+	for seed := range testkit.Bulk[uint64](16, 6) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { playDeliveries(t, rand.New(rand.NewPCG(seed, 147))) })
 	}
 }

@@ -103,7 +103,7 @@ func (p *process) append(b []byte) []byte {
 	return b
 }
 
-// storedTail has a key of its own, because older versions read the value of a process to its end.
+// storedTail has a key of its own, because the value of a process is read to its end.
 type storedTail struct {
 	Tail
 	GivenUp Span `json:"given_up,omitzero"`
@@ -155,7 +155,9 @@ func decodeProcess(db *pebble.DB, key, value []byte) (process, error) {
 		err = json.Unmarshal(tail, &stored)
 	}
 	p.Tail, p.givenUp = stored.Tail, stored.GivenUp
-	p.learn(Tail{Sequence: p.lastRun().last, Time: p.lastRun().to}) // An older version may have counted further.
+	if tail == nil { // Version 0.3 has stored none.
+		p.learn(Tail{Sequence: p.lastRun().last, Time: p.lastRun().to})
+	}
 	return p, errors.Join(d.Check(), err)
 }
 

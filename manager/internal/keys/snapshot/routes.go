@@ -41,7 +41,7 @@ func (a API) Feature() feature.Feature {
 			spec.Query("include_key", spec.Boolean, "Adds the cluster key, encrypted to the manager's --backup-recipient."),
 			spec.Query("include_traffic", spec.Boolean, "Adds the history of traffic."),
 			spec.Query("without_usage", spec.Boolean, "Leaves out the usage of consumers and the budgets."),
-			spec.Query("compressed", spec.Boolean, "Compresses the control state. Versions up to 0.8 cannot restore such a backup."),
+			spec.Query("compressed", spec.Boolean, "Compresses the control state."),
 		},
 		Handler: feature.Handler{Serve: a.getBackup, Responses: spec.OKAs("application/octet-stream", spec.Binary)}, Errors: []int{409},
 	}}}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/buildinfo"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
@@ -16,8 +15,6 @@ type view struct {
 	given map[string]given
 	// known has the backends as they are counted or configured, in order.
 	known []string
-	// oldManagers has those of the group that know no names.
-	oldManagers []string
 }
 
 func (v view) describe(name string) api.BackendName {
@@ -41,10 +38,6 @@ func (v view) describe(name string) api.BackendName {
 	isOtherHost := v.isKnown(binnacle.BackendID(name)) && !slices.Contains(v.NamesAt(binnacle.BackendID(name)), name)
 	if isOtherHost || !v.IsName(name) {
 		n.Warnings = append(n.Warnings, fmt.Sprintf("Filters read %s as the host of that name, which is not among these.", name))
-	}
-	if n.Version != "" && len(v.oldManagers) > 0 {
-		const text = "The name holds once all managers are newer than " + buildinfo.OldestPeer + ": upgrade %s."
-		n.Warnings = append(n.Warnings, fmt.Sprintf(text, words.And(v.oldManagers)))
 	}
 	return n
 }

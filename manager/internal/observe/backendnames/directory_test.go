@@ -94,10 +94,6 @@ func TestNameThatFitsNothingSaysSo(t *testing.T) {
 	if h := v.describe("fits").Hosts[0]; h.TracedName != "rates" || h.CountedAs != "apps" || !h.Shared {
 		t.Errorf("got %+v; want the name from traces, and a shared host", h)
 	}
-	v.oldManagers = []string{"m-2"}
-	if got := v.describe("fits").Warnings; !strings.Contains(fmt.Sprint(got), "upgrade m-2") {
-		t.Errorf("got the warnings %q beside a manager that knows no names", got)
-	}
 }
 
 func TestParseHost(t *testing.T) {

@@ -20,8 +20,6 @@ type API struct {
 	Names *Store
 	// Known returns in order the backends that the caller of ctx may know of.
 	Known func(ctx context.Context) []string
-	// Managers returns those of the group.
-	Managers func() []api.Manager
 }
 
 var target = feature.Target{
@@ -75,6 +73,9 @@ func (a API) set(r *http.Request, body feature.Body[api.BackendNameRequest]) (no
 	if err != nil {
 		return none, err
 	}
+	if err := feature.Require(r.Context(), feature.BackendNames); err != nil {
+		return none, err
+	}
 	if err := a.claim(r); err != nil {
 		return none, err
 	}
@@ -125,7 +126,5 @@ func (a API) change(ctx context.Context, name string, hosts []binnacle.BackendID
 }
 
 func (a API) viewOf(ctx context.Context) view {
-	v := view{Directory: a.Names.Directory(), given: a.Names.team.All(), known: a.Known(ctx)}
-	v.oldManagers = feature.OlderManagers(a.Managers())
-	return v
+	return view{Directory: a.Names.Directory(), given: a.Names.team.All(), known: a.Known(ctx)}
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/buildinfo"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
@@ -29,12 +28,10 @@ type describer struct {
 	backends  func() []string
 	means     func(typed string, id binnacle.BackendID) bool
 	names     *backendnames.Directory
-	// older is the name of a manager that knows no marks, or "".
-	older string
 }
 
 func (a API) describer(ctx context.Context) describer {
-	d := describer{Known: a.Known(ctx), services: a.Marks.o.Services(), means: a.Marks.tableOf(nil).Means, older: a.Marks.olderManager()}
+	d := describer{Known: a.Known(ctx), services: a.Marks.o.Services(), means: a.Marks.tableOf(nil).Means}
 	d.names = a.Marks.o.Backends()
 	d.backends = sync.OnceValue(d.Backends)
 	d.endpoints = sync.OnceValue(func() map[binnacle.Group][]api.IncidentEndpoint {
@@ -61,9 +58,6 @@ func (d describer) describe(r record) api.Mark {
 	isMeant := func(id string) bool { return d.means(r.Backend, binnacle.BackendID(id)) }
 	if r.Backend != "" && !slices.ContainsFunc(d.backends(), isMeant) {
 		m.Warnings = append(m.Warnings, d.whyNoBackend(r.Backend))
-	}
-	if d.older != "" {
-		m.Warnings = append(m.Warnings, "Marks hold only once all managers are newer than "+buildinfo.OldestPeer+", and "+d.older+" is not.")
 	}
 	return m
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/buildinfo"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
@@ -22,13 +21,11 @@ func TestFlagsRenamesAndOlderManagers(t *testing.T) {
 		{Service: "My Shop", Environment: "staging", Group: "shop-staging"},
 		{Service: "billing", Group: "billing"},
 	}
-	managers := []api.Manager{{Name: "a", Version: binnacle.Version}}
 	s, err := Open(t.Context(), Options{
 		State: statetest.Memory(t), Log: testkit.Log(t),
 		Flags:    []string{"optional /orders service=My Shop environment=staging", "", " vital /orders service='My Shop'\r"},
 		Services: func() services.Directory { return d },
 		Backends: func() *backendnames.Directory { return new(backendnames.Directory) },
-		Managers: func() []api.Manager { return managers },
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -53,10 +50,6 @@ func TestFlagsRenamesAndOlderManagers(t *testing.T) {
 	}
 	d[2] = services.Member{Service: "invoices", Group: "invoices", Former: []binnacle.Group{"billing"}}
 	want(`["vital" "optional" "optional"]`)
-
-	managers = append(managers, api.Manager{Name: "b", Version: buildinfo.OldestPeer})
-	want(`["" "" ""]`)
-	managers = managers[:1]
 
 	if err := s.write(t.Context(), record{Group: "invoices", Mark: importance.At("/*", "")}); err != nil {
 		t.Fatal(err)

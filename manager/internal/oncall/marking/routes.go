@@ -161,6 +161,9 @@ func (a API) set(r *http.Request, body feature.Body[api.MarkSetting]) (api.Mark,
 	if err != nil {
 		return api.Mark{}, err
 	}
+	if err := feature.Require(r.Context(), feature.Marks); err != nil {
+		return api.Mark{}, err
+	}
 	saved.By, saved.At = feature.Caller(r.Context()).Name, time.Now().UTC()
 	if err := a.change(r.Context(), saved); err != nil {
 		return api.Mark{}, err

@@ -14,12 +14,10 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/etag"
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
-	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/importance"
 )
@@ -31,15 +29,13 @@ const (
 	maxMarks = 500
 )
 
-// Options configure a Store. All but Flags and Managers are required.
+// Options configure a Store. All but Flags are required.
 type Options struct {
 	State *state.Store
 	// Flags has the values of --mark.
 	Flags    []string
 	Services func() services.Directory
 	Backends func() *backendnames.Directory
-	// Managers returns those of the group.
-	Managers func() []api.Manager
 	Log      *slog.Logger
 }
 
@@ -119,11 +115,10 @@ func (s *Store) present() map[string]record {
 	return all
 }
 
-// Table returns the marks that hold. None does while a manager of the group would ignore them, because a change of
-// leader would then change severities.
+// Table returns the marks that hold.
 func (s *Store) Table() importance.Table {
 	all := s.present()
-	if len(all) == 0 || s.olderManager() != "" {
+	if len(all) == 0 {
 		return importance.Table{}
 	}
 	return s.tableOf(all)
@@ -135,14 +130,6 @@ func (s *Store) tableOf(all map[string]record) importance.Table {
 		byGroup[r.Group] = append(byGroup[r.Group], r.Mark)
 	}
 	return importance.NewTable(byGroup, s.o.Backends().NameOf)
-}
-
-// olderManager returns the name of a manager of the group that knows no marks, or "".
-func (s *Store) olderManager() string {
-	if s.o.Managers == nil {
-		return ""
-	}
-	return cmp.Or(feature.OlderManagers(s.o.Managers())...)
 }
 
 // Counts returns how many marks each group has.

@@ -23,10 +23,10 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting/lastcall"
 	"github.com/binnacle-project/binnacle/internal/alerting/notify"
-	"github.com/binnacle-project/binnacle/internal/buildinfo"
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
 )
 
 const (
@@ -51,8 +51,6 @@ type Options struct {
 	LastHeartbeat func() lastcall.Outcome
 	// WhyWithheld says why that watchdog gets no calls at present, or returns "".
 	WhyWithheld func() string
-	// Managers returns those of the group.
-	Managers func() []api.Manager
 	// Silence says why a restored manager uses no receiver, or returns "".
 	Silence func() string
 	Record  func(context.Context, api.Event)
@@ -213,7 +211,7 @@ func (s *Store) hasName(name string) bool {
 }
 
 // check refuses invalid settings, and those of another receiver, which would get each message twice.
-func (s *Store) check(r api.ReceiverSettings) error {
+func (s *Store) check(ctx context.Context, r api.ReceiverSettings) error {
 	if err := notify.Check(r); err != nil {
 		return httpkit.Fail(http.StatusBadRequest, "%v", err)
 	}
@@ -222,25 +220,7 @@ func (s *Store) check(r api.ReceiverSettings) error {
 			return httpkit.Fail(http.StatusConflict, "the receiver %s sends there already: change its filters instead", other.Settings.Name)
 		}
 	}
-	if notify.IsNewFormat(r) {
-		return s.checkManagers(r.Format)
-	}
-	return nil
-}
-
-// checkManagers refuses a format that a manager of the group may not know. As the leader, that would alert nobody.
-func (s *Store) checkManagers(format string) error {
-	const refusal = "format: %s needs all managers of the group to be newer than " + buildinfo.OldestPeer + ", and %s %s"
-
-	for _, m := range s.o.Managers() {
-		switch m.Version {
-		case "":
-			return httpkit.Fail(http.StatusConflict, refusal, format, m.Name, "has not said its version: start it, or remove it from the group")
-		case buildinfo.OldestPeer:
-			return httpkit.Fail(http.StatusConflict, refusal, format, m.Name, "is not: upgrade it first")
-		}
-	}
-	return nil
+	return feature.Require(ctx, feature.ReceiverFormat(r.Format))
 }
 
 // withSecrets returns changed settings with the stored secrets that they leave out.
@@ -279,7 +259,7 @@ func (s *Store) add(ctx context.Context, r api.ReceiverSettings) (added notify.S
 	if r, err = s.withName(notify.Tidy(r)); err != nil {
 		return added, err
 	}
-	if err := s.check(r); err != nil {
+	if err := s.check(ctx, r); err != nil {
 		return added, err
 	}
 	added = newStored(r, time.Now().UTC())
@@ -302,7 +282,7 @@ func (s *Store) change(ctx context.Context, name string, r api.ReceiverSettings)
 	if r, err = withSecrets(notify.Tidy(r), old.Settings); err != nil {
 		return old, changed, err
 	}
-	if err := s.check(r); err != nil {
+	if err := s.check(ctx, r); err != nil {
 		return old, changed, err
 	}
 	now := time.Now().UTC()

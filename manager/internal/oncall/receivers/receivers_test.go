@@ -18,13 +18,13 @@ import (
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
 )
 
 // A lab is a Store with its notifier. No alert fires, so nothing is sent.
 type lab struct {
 	*Store
-	events   []string
-	managers []api.Manager
+	events []string
 }
 
 func openLab(t *testing.T, store *state.Store, flags Flags) *lab {
@@ -39,7 +39,6 @@ func openLab(t *testing.T, store *state.Store, flags Flags) *lab {
 		CompleteURL:   func(address string) string { return address },
 		LastHeartbeat: func() lastcall.Outcome { return lastcall.Outcome{} },
 		WhyWithheld:   func() string { return "" },
-		Managers:      func() []api.Manager { return l.managers },
 		Record:        func(_ context.Context, e api.Event) { l.events = append(l.events, e.Kind) },
 	})
 	if err != nil {
@@ -184,14 +183,13 @@ func TestFlagsWin(t *testing.T) {
 func TestGoogleChatWaitsForAllManagers(t *testing.T) {
 	l := openLab(t, statetest.Memory(t), Flags{})
 	chat := api.ReceiverSettings{URL: "https://chat.googleapis.com/v1/spaces/A/messages?key=k&token=t"}
-	for version, want := range map[string]string{"0.9.0": "b is not: upgrade it", "": "b has not said its version"} {
-		l.managers = []api.Manager{{Name: "a", Version: binnacle.Version}, {Name: "b", Version: version}}
-		if _, err := l.add(t.Context(), chat); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("beside the version %q: got %v; want %q", version, err, want)
-		}
-	}
-	l.managers[1].Version = binnacle.Version
-	if added, err := l.add(t.Context(), chat); err != nil || added.Settings.Format != "googlechat" {
+	managers := []api.Manager{{Name: "a", Version: binnacle.Version}, {Name: "b", Version: "0.9.0"}}
+	ctx := feature.WithCall(t.Context(), &feature.Call{Managers: func() []api.Manager { return managers }})
+	_, err := l.add(ctx, chat)
+	wantError(t, err, "b runs 0.9.0")
+
+	managers[1].Version = "0.10.0"
+	if added, err := l.add(ctx, chat); err != nil || added.Settings.Format != "googlechat" {
 		t.Errorf("after the upgrade: got %+v, %v; want a receiver for Google Chat", added, err)
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
 )
 
-// The stored format has two places for silences, and all members of a group must choose the same one.
-// Store.mapOf does so.
+// The stored format has two places for silences, and Store.mapOf chooses one. A manager of 0.10.0 ends a silence by
+// writing it to that place, and would leave a copy in the other one in force.
 const (
 	plainPrefix    = "silences/"
 	extendedPrefix = "extended-silences/"

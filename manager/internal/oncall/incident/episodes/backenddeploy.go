@@ -37,7 +37,7 @@ func (m *maker) nameBackendDeploys() {
 			continue
 		}
 		found := m.backendDeployBefore(in.Group, e)
-		e.Change, _ = alerting.CutBackendDeploy(e.Change)
+		e.Change, _ = alerting.CutBackendDeploy(e.Change, e.BackendDeploy)
 		e.BackendDeploy = found.ID
 		if found.ID != 0 {
 			e.Change = slices.Concat(e.Change, alerting.BackendDeployPhrases(found))

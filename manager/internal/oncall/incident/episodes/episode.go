@@ -128,10 +128,16 @@ func (e *episode) own(findings harm.Cluster) harm.Cluster {
 
 // name sets the change before an episode, which cannot have begun earlier.
 func (e *episode) name(c harm.Change) {
+	e.setChange(c)
+	e.Since = timerange.Later(e.Since, c.At.UTC())
+}
+
+// setChange replaces the whole change. nameBackendDeploys then adds the deploy of a backend again.
+func (e *episode) setChange(c harm.Change) {
 	e.change = c
 	e.Change = c.Phrases
 	e.Rollout = c.Rollout
-	e.Since = timerange.Later(e.Since, c.At.UTC())
+	e.BackendDeploy = 0
 }
 
 // add takes the latest finding of a cause.
@@ -149,9 +155,7 @@ func (e *episode) add(f *harm.Finding) {
 func (e *episode) reopen(f *harm.Finding) (hasReturned bool) {
 	// A second try of a rollout is named. A cause that keeps returning needs no change to explain it.
 	if c := f.Change; e.Returns == 0 && c.At.After(e.Until) {
-		e.change = c
-		e.Change = c.Phrases
-		e.Rollout = c.Rollout
+		e.setChange(c)
 	}
 	// The same symptom may now have another origin.
 	e.trail = trail{paused: e.Until, resumed: timerange.Later(f.Beginning.Since, e.Until)}
