@@ -20,7 +20,7 @@ DEMO_ARGS    ?=
 
 .DEFAULT_GOAL := help
 
-COMMON_VERBS := build|run|web|test|test-e2e|race|stress|lint|check|reference|dist|clean|help-all
+COMMON_VERBS := build|run|web|affected|test|test-slow|test-e2e|race|stress|lint|check|reference|dist|clean|help-all
 list-verbs = @awk -F ':.*\#\# ' '/^($(1)):.*\#\# /{printf "  %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 .PHONY: help
@@ -50,8 +50,18 @@ run: build ## Build everything and start a demo cluster that plays a fault and a
 test: build ## Run the unit and in-process tests, and one short run of the programs.
 	@TEST_BUILT=1 scripts/test
 
+test-modules := web/node_modules e2e/testdata/oidc-provider/node_modules e2e/testdata/openapi-client/node_modules
+
+.PHONY: affected
+affected: $(test-modules) ## Lint, and run the tests that your change can break. BASE=commit chooses where it begins.
+	@scripts/affected
+
+.PHONY: test-slow
+test-slow: ## Run the tests that compute for many seconds, such as the simulations.
+	@scripts/test slow
+
 .PHONY: test-e2e
-test-e2e: test e2e/testdata/oidc-provider/node_modules e2e/testdata/openapi-client/node_modules ## Run all tests: also the slow ones, those with real processes, brokers and browsers, and those of packaging.
+test-e2e: build $(test-modules) ## Run the tests with real processes, brokers and browsers, and those of packaging.
 	@TEST_BUILT=1 scripts/test e2e
 
 build-release = $(GO) -C packaging run ./release -out "$(CURDIR)/dist" -archs "$(ARCHS)" -formats "$(FORMATS)" -version "$(VERSION)"
@@ -358,7 +368,7 @@ tidy: ## Check that go.mod and go.sum are tidy.
 	$(GO) mod verify
 
 .PHONY: check
-check: web/node_modules ## What CI runs: the check of web/dist, tidy, lint, test, test-e2e and race.
+check: $(test-modules) ## What CI runs: the check of web/dist, tidy, lint, test, test-slow, test-e2e and race.
 	@scripts/check
 
 .PHONY: clean

@@ -13,11 +13,11 @@ jobs:
   make:
     name: make ${{ matrix.target }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 120 # Without a cache, test-e2e takes about an hour on two cores.
+    timeout-minutes: 90 # Without a cache, test-e2e takes over half an hour on two cores.
     strategy:
       fail-fast: false
       matrix:
-        target: [test, test-e2e, race, tidy lint, cross, vulncheck]
+        target: [test, test-slow, test-e2e, race, tidy lint, cross, vulncheck]
     steps:
       - uses: actions/checkout@v5
         with:

@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [test-e2e BINNACLE_BULK=1, race BINNACLE_BULK=1, test-truth, test-group, test-net, test-power, test-remote, drill-distributed drill-regions, dist test-dist, sim, fuzz, vulncheck]
+        target: [test test-slow BINNACLE_BULK=1, test-e2e BINNACLE_BULK=1, race BINNACLE_BULK=1, test-truth, test-group, test-net, test-power, test-remote, drill-distributed drill-regions, dist test-dist, sim, fuzz, vulncheck]
     steps:
       - uses: actions/checkout@v5
         with:
@@ -25,7 +25,7 @@ jobs:
       # The fault suites need root for network namespaces and loop devices.
       - run: sudo env "PATH=$PATH" TEST_STRICT=1 make ${{ matrix.target }}
   krakend:
-    name: make test-e2e with ${{ matrix.image }}
+    name: the tests with ${{ matrix.image }}
     runs-on: ubuntu-24.04
     timeout-minutes: 150
     strategy:
@@ -49,7 +49,7 @@ jobs:
           mkdir -p bin
           docker run --rm --entrypoint sh "$IMAGE" -c 'cat "$(command -v krakend)"' >bin/krakend
           chmod +x bin/krakend
-      - run: sudo env "PATH=$PATH" TEST_STRICT=1 make test-e2e BINNACLE_KRAKEND="$PWD/bin/krakend"
+      - run: sudo env "PATH=$PATH" TEST_STRICT=1 make --keep-going test test-slow test-e2e BINNACLE_KRAKEND="$PWD/bin/krakend"
       - if: failure()
         run: sudo chown -R "$USER" bin
       - if: failure()

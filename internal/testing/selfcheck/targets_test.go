@@ -30,7 +30,7 @@ func TestTargetsNameTests(t *testing.T) {
 		}
 	}
 	mention := regexp.MustCompile(`[^.\w](Test[A-Z]\w+)`) // After a dot, it is a field of `go list`.
-	for _, file := range []string{"Makefile", "scripts/test", "scripts/test-dist", "scripts/test-docker", "scripts/test-kubernetes"} {
+	for _, file := range []string{"Makefile", "scripts/test", "scripts/value-tests.txt", "scripts/test-dist", "scripts/test-docker", "scripts/test-kubernetes"} {
 		for _, m := range mention.FindAllStringSubmatch(readText(t, file), -1) {
 			name := m[1]
 			isSelected := func(test string) bool { return strings.HasPrefix(test, name) }

@@ -16,15 +16,27 @@ const Timeout = 2 * time.Minute
 func WaitFor[C func() bool | func() error](t testing.TB, what string, cond C) {
 	t.Helper()
 	limit, began := limitOf(t), time.Now()
-	for err := check(cond); err != nil; err = check(cond) {
+	for {
+		asked := time.Now()
+		err := check(cond)
+		if err == nil {
+			return
+		}
 		waited := time.Since(began)
 		if waited >= limit {
 			t.Fatalf("waited %v for: %s: %v", limit, what, err)
 			return
 		}
-		// The pause grows, so that a condition which makes requests adds little load.
-		time.Sleep(min(max(waited/10, 5*time.Millisecond), 250*time.Millisecond))
+		time.Sleep(pauseAfter(waited, time.Since(asked)))
 	}
+}
+
+// pauseAfter returns the pause after a condition that has taken some time. It grows with the wait, and further for a
+// dear condition, such as one that starts a program. So waiting adds little load.
+func pauseAfter(waited, took time.Duration) time.Duration {
+	const shortest, longestIfCheap, longest = 5 * time.Millisecond, 250 * time.Millisecond, time.Second
+
+	return min(max(waited/10, shortest), max(10*took, longestIfCheap), longest)
 }
 
 var errFalse = errors.New("the condition is false")

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // TestEachScene plays the scenes that the first seeds have left out.
@@ -17,7 +19,7 @@ func TestEachScene(t *testing.T) {
 
 // TestSeveralFaults plays the first seeds that draw two or three.
 func TestSeveralFaults(t *testing.T) {
-	playTeams(t, uint64(len(scenes)), uint64(len(scenes)))
+	playTeams(t, uint64(len(scenes)), uint64(testkit.Bulk(len(scenes), len(scenes)/2)))
 }
 
 // One of two replicas reports the denials at two endpoints first, after a few usual ones.

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"runtime/debug"
 	"strings"
 	"testing"
 	"time"
@@ -27,6 +28,7 @@ var (
 func TestMain(m *testing.M) {
 	// The first summary starts a goroutine without end, which must not happen in a bubble.
 	vm.NewSet().NewSummary("first")
+	debug.SetGCPercent(400) // The scenes allocate much, and keep little.
 	if err := storeOneSpan(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)

@@ -13,16 +13,25 @@ import (
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
+// program returns the path of Chromium, or skips the test. It prefers the headless shell, which has the same engine
+// and costs a fraction, because it draws no window around the page.
+func program(t testing.TB) string {
+	t.Helper()
+	for _, name := range []string{"chromium-headless-shell", "chromium"} {
+		if path, err := exec.LookPath(name); err == nil {
+			return path
+		}
+	}
+	t.Skip("chromium is not installed")
+	return ""
+}
+
 // Start runs a headless Chromium until the test ends, and returns the context of its
 // first tab. It skips the test if Chromium is not installed.
 func Start(t testing.TB, extra ...chromedp.ExecAllocatorOption) context.Context {
 	t.Helper()
-	path, err := exec.LookPath("chromium")
-	if err != nil {
-		t.Skip("chromium is not installed")
-	}
 	opts := append(chromedp.DefaultExecAllocatorOptions[:],
-		chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.WSURLReadTimeout(testkit.Timeout),
+		chromedp.ExecPath(program(t)), chromedp.NoSandbox, chromedp.WSURLReadTimeout(testkit.Timeout),
 		chromedp.Flag("disable-gpu", true), chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true))
 	alloc, cancel := chromedp.NewExecAllocator(t.Context(), append(opts, extra...)...)
 	t.Cleanup(cancel)
