@@ -68,6 +68,11 @@ func (r *resource) isNested(other *resource) bool {
 	})
 }
 
+// isOfOtherEnvironment reports whether two resources name different environments. One without any may have gained it.
+func (r *resource) isOfOtherEnvironment(other *resource) bool {
+	return r.Environment != "" && other.Environment != "" && r.Environment != other.Environment
+}
+
 // shared counts the attributes that two resources have in common.
 func (r *resource) shared(other *resource) (n int) {
 	for _, a := range r.Attributes {

@@ -191,6 +191,32 @@ func TestEarlySpansGetNoNameOfAnotherEnvironment(t *testing.T) {
 	}
 }
 
+// A second gateway starts at the address of the first, and exports before that does so again.
+func TestAnotherEnvironmentIsNoRestart(t *testing.T) {
+	const own, other = "gw@192.0.2.1", "gw@192.0.2.1~2"
+	f := func(first, second string, silence time.Duration, want string) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t)
+			start := func(environment string, after time.Duration) string {
+				s := sender{attrs: []string{"deployment.environment", environment}, start: time.Now().Add(time.Second)}
+				time.Sleep(after)
+				return r.send(s, 1)
+			}
+			start(first, 30*time.Second)
+			if got := start(second, silence); got != want {
+				t.Errorf("%q, %v after %q: got the name %s; want %s", second, silence, first, got, want)
+			}
+		})
+	}
+	f("production", "production", 10*time.Second, own)
+	f("production", "staging", 10*time.Second, other)
+	f("production", "staging", 40*time.Second, other)
+	f("", "staging", 10*time.Second, other)
+	f("staging", "", 10*time.Second, other)
+	f("", "production", 40*time.Second, own)
+}
+
 func TestSteadyOffsetsAreCorrected(t *testing.T) {
 	for behind, exportsAsSent := range map[time.Duration]int{0: 0, 2 * time.Minute: 2, -2 * time.Minute: 0, -time.Hour: 0} {
 		synctest.Test(t, func(t *testing.T) {

@@ -46,8 +46,9 @@ type process struct {
 	// IsStable says that two of its exports have had the same start time.
 	IsStable bool `json:"stable,omitempty"`
 
-	serial  uint64              // orders the processes by age
-	sighted map[uint64]sighting // the metrics of its newest export
+	serial   uint64              // orders the processes by age
+	sighted  map[uint64]sighting // the metrics of its newest export
+	interval time.Duration       // the time that its newest export covers, or 0
 }
 
 // addressKey returns the key of the addresses that p shares with the other processes of its name.
@@ -261,8 +262,16 @@ func (n *names) predecessorOf(x *export, peer netip.Addr, arrived time.Time) (fo
 	return found
 }
 
-// canFollow reports whether p has been silent since the process of x began.
+// canFollow reports whether p has been silent since the process of x began. That proves little, because the next export
+// of p can be due later. So it is not enough for a gateway of another environment: both would count under one name.
 func (x *export) canFollow(p *process, arrived time.Time) bool {
+	const lateness = 2 * time.Second
+
+	isOverdue := arrived.Sub(p.Arrived) > p.interval+lateness
+	gainsOrLosesEnvironment := p.Resource.Environment != x.resource.Environment
+	if p.Resource.isOfOtherEnvironment(&x.resource) || (gainsOrLosesEnvironment && !isOverdue) {
+		return false
+	}
 	if x.start == 0 {
 		return p.Resource.Host == x.resource.Host || arrived.Sub(p.Arrived) > longestInterval
 	}
@@ -295,6 +304,7 @@ func (n *names) note(p *process, x *export, peer netip.Addr, arrived time.Time) 
 	}
 	if apart(x.time, p.Newest) > tally.ExportSkew {
 		clear(p.sighted)
+		p.interval = min(apart(x.time, cmp.Or(p.Newest, x.start, x.time)), longestInterval)
 	}
 	p.Newest = x.time
 	for i := range x.Metrics {
@@ -332,6 +342,6 @@ func (n *names) ofResource(attrs wire.Attrs, given string, peer netip.Addr) stri
 func (n *names) likelyName(r *resource, given string) string {
 	return firstName(given, r.Host, func(name string) bool {
 		p := n.holders[name]
-		return p == nil || r.Environment == "" || p.Resource.Environment == "" || p.Resource.Environment == r.Environment
+		return p == nil || !p.Resource.isOfOtherEnvironment(r)
 	})
 }
