@@ -37,11 +37,11 @@ func TestReleasedRoutes(t *testing.T) {
 }
 
 func TestWithdrawnNamesHaveAnUpgradeStep(t *testing.T) {
-	lastName := regexp.MustCompile(`--[\w-]+|\w+ (?:field|const|func|method|type|var)\b|^\S+$`)
+	flagOrGoName := regexp.MustCompile(`--[\w-]+|\bapi\.[\w.]+`)
 	changes := strings.Split(readText(t, "CHANGELOG.md"), "\n## ")[1]
 	steps := readText(t, "docs/upgrading.md")
 	for _, entry := range released.Withdrawn {
-		name, _, _ := strings.Cut(cmp.Or(lastName.FindString(entry), entry), " ")
+		name := cmp.Or(flagOrGoName.FindString(entry), entry)
 		if !strings.Contains(changes, "`"+name+"`") || !strings.Contains(steps, name) {
 			t.Errorf("%q is withdrawn; want `%s` in the newest part of the changelog, and a step in docs/upgrading.md", entry, name)
 		}
