@@ -121,6 +121,9 @@ func (t told) open() bool { return !t.Sent.IsZero() && !t.Closed }
 
 func (e entry) resolved() bool { return !e.Ended.IsZero() }
 
+// isHeld reports whether an alert only fires because the last run or another manager has had it.
+func (e entry) isHeld() bool { return !e.heldUntil.IsZero() }
+
 // hasMissedEnd reports whether the receiver has failed to take the end of an alert. If that alert fires again, it is
 // news, which the open conversation must not swallow. The history decides that for an incident: see isReplaced.
 func (e entry) hasMissedEnd() bool {
@@ -182,9 +185,9 @@ type notice struct {
 func (e entry) next(format string, repeat time.Duration, now time.Time) step {
 	if !e.open() {
 		switch {
-		case e.muted, e.Closed && (e.resolved() || e.over()):
+		case e.muted, e.Closed && (e.resolved() || e.over() || e.isHeld()):
 			return ""
-		case e.Redundant && forPeople(format) && (e.resolved() || e.over() || !e.heldUntil.IsZero()):
+		case e.Redundant && forPeople(format) && (e.resolved() || e.over() || e.isHeld()):
 			return "" // It is news only while its harm is known to last.
 		case e.resolved():
 			return stepEnd
@@ -199,7 +202,7 @@ func (e entry) next(format string, repeat time.Duration, now time.Time) step {
 		return stepGroupEnd
 	case isChat(format) && e.over() && e.isAllClear(now):
 		return stepEnd
-	case forPeople(format) && !e.heldUntil.IsZero() && e.over() && !e.hasAccount && now.Sub(e.Incident.Until) < alerting.ReopenWithin:
+	case forPeople(format) && e.isHeld() && e.over() && !e.hasAccount && now.Sub(e.Incident.Until) < alerting.ReopenWithin:
 		return "" // a restart has ended its alert early
 	case e.resolved():
 		return stepEnd

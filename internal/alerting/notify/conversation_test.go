@@ -156,6 +156,30 @@ func TestNewLeaderWithAnotherView(t *testing.T) {
 	})
 }
 
+// A follower has learned of an alert only from the control state, and takes the lead soon after its end.
+func TestNewLeaderRevivesNoEndedAlert(t *testing.T) {
+	withTrio(t, Settings{}, func(g *trio) {
+		g.managers[0].Update(down("a"))
+		testkit.Step(20 * time.Second)
+		g.fire()
+		testkit.Step(10 * time.Second)
+		if g.seen = len(g.pager.Events()); g.seen != 2 {
+			g.t.Fatalf("PagerDuty got %d events; want the start and the end", g.seen)
+		}
+		g.leader.Store(1)
+		g.want(time.Minute)
+
+		g.fire(down("a")...)
+		testkit.Step(3 * time.Minute)
+		g.fire()
+		testkit.Step(time.Minute)
+		again := g.pager.Events()[g.seen:]
+		if len(again) != 2 || !strings.Contains(again[1].Payload.Summary, "3m0s") {
+			g.t.Errorf("when it fired again, PagerDuty got %+v; want a start, and an end after 3m0s", again)
+		}
+	})
+}
+
 func TestSilence(t *testing.T) {
 	withTrio(t, Settings{}, func(g *trio) {
 		g.quiet.Store(new(time.Now().Add(time.Hour)))

@@ -205,7 +205,7 @@ func (r *receiver) storyOf(a api.Alert, e *entry) alerting.Story {
 		return alerting.Story{IsCovered: a.Redundant}
 	}
 	var id string
-	if e.resolved() || !e.heldUntil.IsZero() {
+	if e.resolved() || e.isHeld() {
 		id = e.Incident.ID
 	}
 	return r.opts.Story(a, id, func(g binnacle.Group) bool {

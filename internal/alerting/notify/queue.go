@@ -58,6 +58,8 @@ func (q queue) update(alerts []api.Alert, format string, now time.Time) (dropped
 			*e = entry{Alert: a, told: told{Sent: e.Sent, Closed: e.Closed, Shared: e.Shared}, queued: now}
 		case fires && e.resolved():
 			*e = entry{Alert: a, told: e.told, Failed: e.Failed, queued: now, routingKey: e.routingKey}
+		case fires && e.Closed && e.isHeld(): // The receiver has heard of its end, so this is another occurrence.
+			e.Alert, e.heldUntil = a, time.Time{}
 		case fires:
 			a.Since = e.Since // it stays the same over a restart
 			e.Alert, e.heldUntil = a, time.Time{}
@@ -92,7 +94,7 @@ func (q queue) update(alerts []api.Alert, format string, now time.Time) (dropped
 // hold gives a rule more time to confirm the alerts that are held.
 func (q queue) hold(rule string, until time.Time) {
 	for _, e := range q {
-		if !e.heldUntil.IsZero() && e.heldUntil.Before(until) && e.Name() == rule {
+		if e.isHeld() && e.heldUntil.Before(until) && e.Name() == rule {
 			e.heldUntil = until
 		}
 	}

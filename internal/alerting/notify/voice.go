@@ -53,7 +53,7 @@ func (e entry) hasReusedKey() bool {
 // abandon leaves the page of a conversation to people, once the rules have found or missed its alert. One that still
 // fires then gets a new page.
 func (e *entry) abandon() {
-	if e.resolved() || e.heldUntil.IsZero() {
+	if e.resolved() || !e.isHeld() {
 		e.told = told{Sent: e.Sent.Add(1), Closed: true}
 	}
 }
