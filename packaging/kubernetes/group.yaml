@@ -311,7 +311,7 @@ spec:
         app.kubernetes.io/component: manager
         app.kubernetes.io/version: "0.11.0"
       annotations:
-        checksum/config: "8b8b0ab05b93c93184a6a23f93b925acf700a7e8842e74458b80168026ee2d39"
+        checksum/config: "9f0a73be10287a372e953a78fdf3d3556547682e37e33cc61c3ca3e0b6165999"
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -573,7 +573,7 @@ data:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: binnacle-rollout-f2aa8a5b
+  name: binnacle-rollout-ff4a7d0f
   namespace: "binnacle"
   labels:
     app.kubernetes.io/name: binnacle

@@ -274,7 +274,7 @@ spec:
         app.kubernetes.io/component: manager
         app.kubernetes.io/version: "0.11.0"
       annotations:
-        checksum/config: "5e169c1b8a04450580173921d8deecc43571c34d67e9ca2c6f8a0bbefe0e780d"
+        checksum/config: "d335bd5a4299a8701432a452a4ba9907c773379c868075afb5a3b3928f46859c"
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -515,7 +515,7 @@ data:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: binnacle-rollout-f2aa8a5b
+  name: binnacle-rollout-ff4a7d0f
   namespace: "binnacle"
   labels:
     app.kubernetes.io/name: binnacle
