@@ -29,6 +29,7 @@ func TestLateTelemetryIsNoStop(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it checks values, and is too slow under the race detector")
 	}
+	metrics.NewSet().NewSummary("first") // The first one starts a goroutine without end, which must not be in a bubble.
 	const trouble, stop = 2 * time.Minute, 6 * time.Minute
 	during := func(at time.Duration) bool { return at > trouble && at < trouble+2*time.Minute }
 	for name, delay := range map[string]func(at time.Duration) time.Duration{
