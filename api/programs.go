@@ -42,8 +42,6 @@ type ProgramList struct {
 	Notices  []QueryNotice `json:"notices,omitzero"`
 }
 
-func (l ProgramList) notices() []QueryNotice { return l.Notices }
-
 // ProgramRow is a client program with its traced requests.
 type ProgramRow struct {
 	// Name is a value of the parameter program. It is "unknown" for the user agents that tell nothing.

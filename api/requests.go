@@ -148,8 +148,6 @@ type RequestSummary struct {
 	Notices  []QueryNotice `json:"notices,omitzero"`
 }
 
-func (s RequestSummary) notices() []QueryNotice { return s.Notices }
-
 // TracedCaller is a client or a consumer with its traced requests.
 type TracedCaller struct {
 	Name string `json:"name"`

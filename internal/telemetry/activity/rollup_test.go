@@ -161,7 +161,6 @@ func TestBakeWritesEveryTwoSeconds(t *testing.T) {
 
 // keptRollups keeps what it is given, as a follower does for a remote engine.
 type keptRollups struct {
-	memRollups
 	kept, copies [][]RollupSample
 }
 
