@@ -218,7 +218,7 @@ func (s *Service) openSilences(ctx context.Context) (err error) {
 		Firing:   s.firing,
 		Rules:    s.Rules.Groups,
 		Account:  func(a api.Alert) (api.Incident, bool) { return s.fixed.Places(a) },
-		Services: s.directory.get,
+		Services: s.o.Pipeline.Senders.Directory,
 		Known:    func(ctx context.Context) filters.Known { return s.API.Catalog().Known(ctx) },
 		Backends: s.o.Pipeline.BackendNames,
 		Interval: s.intervalOf,
