@@ -175,6 +175,8 @@ func (p *tab) logIn(token string) {
 func (p *tab) confirm(want string) {
 	p.t.Helper()
 	p.wait("the question names "+want, `document.querySelector('dialog[open]') !== null && `+shows("ask", want))
+	// The manager refuses to say what a rollback would do once that has begun.
+	p.wait("the question is complete", `document.querySelector('dialog[open] [aria-busy="true"]') === null`)
 	p.click("confirm")
 }
 

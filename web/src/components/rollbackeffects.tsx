@@ -34,5 +34,6 @@ export function RollbackEffects({ group, from, to }: { group: string; from: numb
 /** The drafts that going back would leave out, by a rollback or by an abort. */
 export function DraftsAtStake({ group }: { group: string }) {
   const plan = useOnce<RollbackPlan>(`${groupPath(group)}/rollback`);
+  if (plan === undefined) return <div aria-busy="true" hidden />;
   return typeof plan === "object" ? <LeftOutDrafts drafts={plan.left_out} verb="will be left out" /> : null;
 }
