@@ -10,8 +10,8 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/manager/access"
+	"github.com/binnacle-project/binnacle/manager/internal/fleet/marks"
 	"github.com/binnacle-project/binnacle/manager/internal/fleet/nodes"
-	"github.com/binnacle-project/binnacle/manager/internal/observe/marks"
 )
 
 // TestAPipelineRecordsADeploy follows a record to the list, the audit log and the series for Grafana.

@@ -26,7 +26,7 @@ func (m *Manager) incidentOptions() incident.Options {
 		},
 		Rollouts: m.rollout.Rollouts, Spares: m.spares, Revoked: m.credentials.IsRevoked, Budgets: m.objectives,
 		Aged:  m.date.Aged,
-		Ready: m.readyForQueries, Leads: m.store.Leads, CutOff: m.group.CutOff,
+		Ready: m.readyForQueries, Leads: m.store.Leads, CutOff: m.group.CutOff, Log: m.opts.Log,
 	}
 }
 

@@ -25,8 +25,8 @@ import (
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/manager/internal/fleet/marks"
 	"github.com/binnacle-project/binnacle/manager/internal/fleet/nodes"
-	"github.com/binnacle-project/binnacle/manager/internal/observe/marks"
 	"github.com/binnacle-project/binnacle/manager/internal/self/exposition"
 	"github.com/binnacle-project/binnacle/otlp"
 )

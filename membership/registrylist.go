@@ -22,6 +22,19 @@ func (r *Registry) Record(id binnacle.NodeID) (Record, bool) {
 	return Record{}, false
 }
 
+// Names returns the name of each node that has a Record. The caller owns the map.
+func (r *Registry) Names() map[binnacle.NodeID]string {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	names := make(map[binnacle.NodeID]string, len(r.nodes))
+	for id, n := range r.nodes {
+		if n.rec.Revoked.IsZero() {
+			names[id] = n.rec.Name
+		}
+	}
+	return names
+}
+
 // Nodes returns all nodes, ordered by name and ID. Other packages add lease, ledger
 // and activity. The caller owns the slice; labels are shared.
 func (r *Registry) Nodes(now time.Time) []api.Node {

@@ -48,6 +48,22 @@ var layers = [][]string{
 	{""},         // the root package
 }
 
+// managerLayers does the same for the folders within manager. A folder that ends with a slash stands only for the
+// packages below it.
+var managerLayers = [][]string{
+	{"manager"},
+	{"manager/internal/oncall"}, // assembles the packages below it
+	{"manager/operatorapi", "manager/nodeapi"},
+	{"manager/internal/fleet", "manager/internal/configs", "manager/internal/keys", "manager/internal/operators", "manager/internal/self"},
+	{"manager/internal/oncall/"},
+	{"manager/internal/observe", "manager/health"},
+	{"manager/replication"},
+	{"manager/internal/clients"},
+	{"manager/internal/feature", "manager/internal/peers", "manager/backup", "manager/pagetls", "manager/revocations", "manager/sso"},
+	{"manager/peering"},
+	{"manager/access", "manager/httpkit", "manager/internal/self/exposition"},
+}
+
 // allowed are the imports within a layer that are wanted.
 var allowed = map[[2]string]string{
 	{"internal/telemetry/activity", "internal/telemetry/metrics"}: "activity follows the store of traffic, which the metrics store owns",
@@ -58,24 +74,20 @@ var allowed = map[[2]string]string{
 	{"internal/alerting", "grafana"}:                              "the rules for Grafana ask its provisioned data source",
 }
 
-func folderOf(pkg string) string {
+// folderOf returns the longest folder of some layers that has a package, and the index of its layer. That is -1 if
+// there is none.
+func folderOf(pkg string, layers [][]string) (folder string, layer int) {
 	rel := strings.TrimPrefix(strings.TrimPrefix(pkg, module), "/")
-	best := ""
-	for _, layer := range layers {
-		for _, f := range layer {
-			if f != "" && (rel == f || strings.HasPrefix(rel, f+"/")) && len(f) > len(best) {
-				best = f
+	layer = -1
+	for i, folders := range layers {
+		for _, f := range folders {
+			isBelow := f != "" && strings.HasPrefix(rel, strings.TrimSuffix(f, "/")+"/")
+			if (rel == f || isBelow) && len(f) >= len(folder) {
+				folder, layer = f, i
 			}
 		}
 	}
-	if best == "" && rel != "" {
-		return "?" + rel
-	}
-	return best
-}
-
-func layerOf(folder string) int {
-	return slices.IndexFunc(layers, func(l []string) bool { return slices.Contains(l, folder) })
+	return folder, layer
 }
 
 // listedPackage is a package of the module as `go list` describes it.
@@ -109,22 +121,48 @@ func modulePackages(t *testing.T) map[string]listedPackage {
 
 func TestImportsRunOneWay(t *testing.T) {
 	for pkg, p := range modulePackages(t) {
-		from := folderOf(pkg)
-		if layerOf(from) < 0 {
+		if _, layer := folderOf(pkg, layers); layer < 0 {
 			t.Errorf("%s is in no layer: name its folder in internal/testing/selfcheck/arch_test.go and docs/architecture.md", pkg)
-			continue
+		}
+		isUnplaced := func(folder string, _ int) bool {
+			return folder == "manager" && len(p.GoFiles) > 0 && len(p.Imports) > 0
+		}
+		if pkg != module+"/manager" && isUnplaced(folderOf(pkg, managerLayers)) {
+			t.Errorf("%s is in no layer of the manager: name its folder in managerLayers and docs/architecture.md", pkg)
 		}
 		for _, imp := range p.Imports {
-			if imp != module && !strings.HasPrefix(imp, module+"/") {
-				continue
+			if importsUpwards(pkg, imp, layers) || importsUpwards(pkg, imp, managerLayers) {
+				t.Errorf("%s imports %s, which is in no lower layer: let the consumer declare an interface instead", pkg, imp)
 			}
-			to := folderOf(imp)
-			if to == from || layerOf(to) > layerOf(from) || allowed[[2]string{from, to}] != "" {
-				continue
-			}
-			t.Errorf("%s imports %s: imports run from cmd to manager and gateway to the features to events to krakendfile to api and state to the root; let the consumer declare an interface instead", pkg, imp)
 		}
 	}
+}
+
+// importsUpwards reports whether an import breaks the order of some layers. It allows those that they do not cover.
+func importsUpwards(pkg, imp string, layers [][]string) bool {
+	if imp != module && !strings.HasPrefix(imp, module+"/") {
+		return false
+	}
+	from, fromLayer := folderOf(pkg, layers)
+	to, toLayer := folderOf(imp, layers)
+	isCovered := fromLayer >= 0 && toLayer >= 0
+	return isCovered && to != from && toLayer <= fromLayer && allowed[[2]string{from, to}] == ""
+}
+
+func TestTheLayersOfTheManager(t *testing.T) {
+	f := func(pkg, imp string, isRefused bool) {
+		t.Helper()
+		const internal = module + "/manager/internal/"
+		if got := importsUpwards(internal+pkg, internal+imp, managerLayers); got != isRefused {
+			t.Errorf("%s imports %s: got refused=%t; want %t", pkg, imp, got, isRefused)
+		}
+	}
+	f("observe/pipeline", "oncall/incident", true)
+	f("observe/requests", "oncall/incident/harm", true)
+	f("oncall/silences", "oncall", true)
+	f("oncall/silences", "fleet/overview", true)
+	f("oncall/incident", "observe/senders", false)
+	f("oncall", "oncall/silences", false)
 }
 
 // promisedPackages are those that the manual offers to other programs.

@@ -10,6 +10,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path/filepath"
+	"slices"
 	"time"
 
 	vm "github.com/VictoriaMetrics/metrics"
@@ -28,6 +30,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/observe/deploys"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/pipeline"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/requests"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/fixedrules"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/marking"
@@ -203,12 +206,31 @@ func (s *Service) openIncidents(ctx context.Context) (err error) {
 	o.Deploys = func(ctx context.Context, since, until time.Time) ([]api.Deploy, error) {
 		return s.deploys.List(ctx, since, until)
 	}
-	o.BackendDeploys.Within = s.BackendDeploys.Within
-	o.BackendDeploys.IsOf = s.BackendDeploys.IsOf
+	o.BackendDeploys = s.BackendDeploys.Within
 	o.Services = s.directory.get
 	o.Marks = s.marks.Table
-	s.Incidents, err = s.o.Pipeline.OpenIncidents(ctx, s.o.Status.TraceStore, o)
-	return err
+	p, spans := s.o.Pipeline, s.o.Status.TraceStore
+	o.Dir = filepath.Join(s.o.DataDir, "incidents")
+	o.Store = s.o.Status.Store
+	o.Events = s.o.Status.Events
+	o.Metrics = s.o.Metrics
+	o.Incomplete = p.Activity.GroupIncompleteSince
+	o.Gateways = p.Senders
+	o.BackendNames = p.BackendNames
+	o.Traces = requests.Scanner{Store: spans, Declarations: p.Senders.Groups}
+	o.Requests = func(ctx context.Context, q api.RequestQuery) (api.RequestList, error) {
+		return requests.Find(ctx, spans, q, p.Senders.Groups()...)
+	}
+	o.HasReportedUsers = s.o.Status.UserHeader != ""
+	o.NodeNames = s.o.Status.Registry.Names
+	o.IsDeclared = func(g binnacle.Group) bool {
+		return slices.ContainsFunc(p.Senders.Groups(), func(d api.Declaration) bool { return d.Group == g })
+	}
+	if s.Incidents, err = incident.Open(ctx, o); err != nil {
+		return err
+	}
+	p.Watch(s.Incidents)
+	return nil
 }
 
 func (s *Service) openSilences(ctx context.Context) (err error) {

@@ -23,7 +23,7 @@ import (
 	"github.com/binnacle-project/binnacle/grafana"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/testing/fleet"
-	"github.com/binnacle-project/binnacle/manager/internal/observe/marks"
+	"github.com/binnacle-project/binnacle/manager/internal/fleet/marks"
 	"github.com/binnacle-project/binnacle/membership"
 )
 

@@ -260,7 +260,7 @@ func (m *manager) openOnCall(ctx context.Context, replicator *replication.Replic
 	s, err := oncall.Open(ctx, oncall.Options{
 		Incidents: incident.Options{
 			Traffic: m.telemetry, Rollouts: m.view.Rollout.Rollouts, Ready: replicator.Ready, Leads: m.state.Leads,
-			CutOff: func() bool { return false }, Budgets: m.objectives.Objectives,
+			CutOff: func() bool { return false }, Budgets: m.objectives.Objectives, Log: m.log,
 		},
 		Status: operatorapi.Options{
 			Store: m.state, Events: m.events, Registry: m.view.Registry, Keeper: m.view.Keeper, Rollout: m.view.Rollout,

@@ -191,11 +191,11 @@ func endpointOf(text string) filter.Endpoint {
 }
 
 // IsOf reports whether a deploy is one of a backend that the counts blame for harm at some endpoints, the worst first.
-func (s *Service) IsOf(d api.BackendDeploy, blamed binnacle.BackendID, harmed []api.IncidentEndpoint) bool {
+func IsOf(d api.BackendDeploy, blamed binnacle.BackendID, harmed []api.IncidentEndpoint, names *backendnames.Directory) bool {
 	// Traces are a sample, so they can have missed that a rare endpoint calls the backend.
 	const decisive = 3
 
-	if s.o.Names().NameOf(blamed) == d.Backend || string(blamed) == d.Backend {
+	if names.NameOf(blamed) == d.Backend || string(blamed) == d.Backend {
 		return true
 	}
 	isUnrelated := func(e api.IncidentEndpoint) bool {

@@ -18,7 +18,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/route"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/report/words"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/origin"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/origin"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 

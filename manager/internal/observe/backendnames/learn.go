@@ -14,7 +14,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/origin"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/origin"
 )
 
 const (

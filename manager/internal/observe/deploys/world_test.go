@@ -174,7 +174,9 @@ func (w *world) startManager() {
 		Ports:     func() api.OTLPReceiver { return api.OTLPReceiver{} },
 	}))
 	counts := trafficapi.Embedded{Store: p.Metrics}
-	w.incidents = must(p.OpenIncidents(ctx, p.Traces.Reader(), incident.Options{
+	w.incidents = must(incident.Open(ctx, incident.Options{
+		Dir: filepath.Join(w.dir, "incidents"), Store: w.state, Events: w.events, Log: log, Metrics: set,
+		Gateways: p.Senders, Incomplete: p.Activity.GroupIncompleteSince, NodeNames: w.registry.Names,
 		Traffic: counts, Ready: replicator.Ready, Leads: w.state.Leads,
 		Rollouts: func(context.Context) ([]api.Rollout, error) { return nil, nil },
 		Lines:    func(context.Context) []api.Trouble { return nil },
@@ -182,6 +184,7 @@ func (w *world) startManager() {
 		CutOff:   func() bool { return false },
 		Alert:    func() {},
 	}))
+	p.Watch(w.incidents)
 	features := append(p.Features(), feature.Feature{Run: w.incidents.Run})
 	for i := range w.watchers {
 		leads := func() bool {

@@ -204,9 +204,3 @@ func (p *Pipeline) causeOfDelay(g *lateGateway, now time.Time) string {
 	}
 	return "no exports arrive"
 }
-
-// hasSilenceIncident reports whether an incident already tells that a group does not report.
-func (p *Pipeline) hasSilenceIncident(group binnacle.Group) bool {
-	watcher := p.incidents.Load()
-	return watcher != nil && watcher.IsUnreported(group)
-}

@@ -36,7 +36,6 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/intake"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
 	"github.com/binnacle-project/binnacle/manager/replication"
 	"github.com/binnacle-project/binnacle/membership"
 	"github.com/binnacle-project/binnacle/otlp"
@@ -115,7 +114,7 @@ type Pipeline struct {
 	disk       *diskGuard
 	series     *masking.Series
 	stockSpans krakend.Spans
-	incidents  atomic.Pointer[incident.Watcher] // nil until OpenIncidents
+	watcher    atomic.Pointer[Watcher] // nil until Watch
 	closers    []func() error
 }
 

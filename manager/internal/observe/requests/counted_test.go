@@ -10,7 +10,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/harmfilter"
 )
 
 func TestAnIncidentSelectsEachEpisodeInItsOwnTime(t *testing.T) {
@@ -25,7 +25,7 @@ func TestAnIncidentSelectsEachEpisodeInItsOwnTime(t *testing.T) {
 	addRequest(td, 31, "edge/a", "http.route=/a"+failed)
 	addRequest(td, 32, "edge/b", "http.route=/b"+failed)
 	store := storeOf(t, td)
-	selected := &harm.Selected{Since: begin, Any: []harm.Selection{
+	selected := &harmfilter.Selected{Since: begin, Any: []harmfilter.Selection{
 		{Kind: api.HarmFailed, Since: at(10), Until: at(20), Filters: "group=edge&route=/a"},
 		{Kind: api.HarmIncomplete, Since: at(10), Until: at(20), Filters: "group=edge&route=/a"},
 		{Kind: api.HarmSlow, Since: at(10), Until: at(20), Filters: "group=edge&route=/a", SlowerThan: 3},

@@ -12,7 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/harmfilter"
 )
 
 // This file selects the requests that an incident has counted. No one filter can: its episodes have their own times
@@ -21,23 +21,23 @@ import (
 // Incidents says which requests an incident has counted.
 type Incidents interface {
 	// Select takes the values of api.RequestQuery. It reports false if there is no such incident.
-	Select(id string, kind api.HarmKind, episode int) (harm.Selected, bool)
+	Select(id string, kind api.HarmKind, episode int) (harmfilter.Selected, bool)
 }
 
 // selectedBy returns the count that a query names, or nil if it names no incident.
-func (a API) selectedBy(r *http.Request, q api.RequestQuery) (*harm.Selected, error) {
+func (a API) selectedBy(r *http.Request, q api.RequestQuery) (*harmfilter.Selected, error) {
 	p := feature.Caller(r.Context())
 	switch {
 	case q.Incident == "" && (q.Harm != "" || q.Episode != 0):
 		return nil, httpkit.Fail(http.StatusBadRequest, "harm and episode need an incident")
 	case q.Incident == "":
 		return nil, nil
-	case q.Harm != "" && (!q.Harm.IsKnown() || !harm.IsTraced(q.Harm)):
+	case q.Harm != "" && (!q.Harm.IsKnown() || !harmfilter.IsTraced(q.Harm)):
 		return nil, httpkit.Fail(http.StatusBadRequest, "harm=%.40q: want failed, incomplete, unanswered, rejected, client_error, redirected or slow", q.Harm)
 	case p.Role < access.Viewer:
 		return nil, httpkit.Fail(http.StatusForbidden, "a search by incident needs the role viewer")
 	}
-	var selected harm.Selected
+	var selected harmfilter.Selected
 	var exists bool
 	if a.Incidents != nil {
 		selected, exists = a.Incidents.Select(q.Incident, q.Harm, q.Episode)
@@ -54,7 +54,7 @@ func (a API) selectedBy(r *http.Request, q api.RequestQuery) (*harm.Selected, er
 }
 
 // findAmong is find for the requests that also meet one of some selections.
-func (f *finder) findAmong(ctx context.Context, selected *harm.Selected) error {
+func (f *finder) findAmong(ctx context.Context, selected *harmfilter.Selected) error {
 	for _, s := range selected.Any {
 		q := s.Query()
 		q.Filters += "&" + s.Consumers

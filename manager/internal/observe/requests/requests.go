@@ -27,8 +27,8 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/telemetry/traces/jaegerapi"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/harmfilter"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/useragent"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
 const (
@@ -48,7 +48,7 @@ func Find(ctx context.Context, store jaegerapi.Store, q api.RequestQuery, declar
 }
 
 // findSelected is Find among the requests of an incident, unless those are nil.
-func findSelected(ctx context.Context, store jaegerapi.Store, q api.RequestQuery, selected *harm.Selected, declared []api.Declaration) (api.RequestList, error) {
+func findSelected(ctx context.Context, store jaegerapi.Store, q api.RequestQuery, selected *harmfilter.Selected, declared []api.Declaration) (api.RequestList, error) {
 	f, err := newFinder(store, q, declared)
 	if err != nil {
 		return api.RequestList{}, err

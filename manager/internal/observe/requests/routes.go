@@ -23,9 +23,9 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/grouptraces"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/harmfilter"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/useragent"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
 // API serves the search for requests.
@@ -101,13 +101,13 @@ type question struct {
 	// warnings say what the range lacks.
 	warnings []string
 	// selected is the count of an incident that it names, or nil.
-	selected *harm.Selected
+	selected *harmfilter.Selected
 	// hasEnd says that its range does not end now.
 	hasEnd bool
 }
 
 // selectedIn returns the count of an incident that one of the searches for q names, or nil.
-func (q *question) selectedIn(search api.RequestQuery) *harm.Selected {
+func (q *question) selectedIn(search api.RequestQuery) *harmfilter.Selected {
 	if search.Incident == "" {
 		return nil
 	}
@@ -212,7 +212,7 @@ func (q question) noticesBeside(found []api.KeptRequest) []api.QueryNotice {
 }
 
 // findInGroups searches only the groups that the caller operates, and says so if the query has asked for more.
-func (a API) findInGroups(ctx context.Context, q api.RequestQuery, selected *harm.Selected, operated, asked []binnacle.Group) (api.RequestList, error) {
+func (a API) findInGroups(ctx context.Context, q api.RequestQuery, selected *harmfilter.Selected, operated, asked []binnacle.Group) (api.RequestList, error) {
 	list, err := findSelected(grouptraces.WithGroups(ctx, operated), grouptraces.Store{All: a.TraceStore}, q, selected, nil)
 	isForeign := func(g binnacle.Group) bool { return !slices.Contains(operated, g) }
 	if asked == nil || slices.ContainsFunc(asked, isForeign) {

@@ -16,8 +16,8 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/route"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/origin"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/useragent"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/origin"
 )
 
 // attrInstance names the sender of a span.

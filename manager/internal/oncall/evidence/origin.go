@@ -11,7 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/origin"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/origin"
 )
 
 const (

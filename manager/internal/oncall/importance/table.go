@@ -8,6 +8,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/report/words"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 )
 
 // Harm at a vital endpoint is critical once it has hit VitalShare of the requests for VitalTime.
@@ -30,12 +31,12 @@ type Exposure struct {
 // A Table has the marks that hold. It is never changed. The zero value has none.
 type Table struct {
 	byGroup map[binnacle.Group][]pattern
-	nameOf  func(binnacle.BackendID) string
+	names   *backendnames.Directory
 }
 
-// NewTable returns a table of checked marks. nameOf returns the name of a backend, or "".
-func NewTable(marks map[binnacle.Group][]Mark, nameOf func(binnacle.BackendID) string) Table {
-	t := Table{byGroup: make(map[binnacle.Group][]pattern, len(marks)), nameOf: nameOf}
+// NewTable returns a table of checked marks. names may be nil.
+func NewTable(marks map[binnacle.Group][]Mark, names *backendnames.Directory) Table {
+	t := Table{byGroup: make(map[binnacle.Group][]pattern, len(marks)), names: names}
 	for g, own := range marks {
 		for _, m := range own {
 			t.byGroup[g] = append(t.byGroup[g], m.pattern())
@@ -113,5 +114,5 @@ func (t Table) deciding(g binnacle.Group, x Exposure) (marks []Mark) {
 func (t Table) Means(typed string, id binnacle.BackendID) bool {
 	host, _ := id.Split()
 	isAddress := strings.EqualFold(typed, string(id)) || strings.EqualFold(typed, host)
-	return id != "" && (isAddress || strings.EqualFold(typed, t.nameOf(id)))
+	return id != "" && (isAddress || strings.EqualFold(typed, t.names.NameOf(id)))
 }

@@ -6,6 +6,9 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 )
 
 func TestJudge(t *testing.T) {
@@ -24,8 +27,15 @@ func TestJudge(t *testing.T) {
 		}
 		marks = append(marks, mark)
 	}
-	names := map[binnacle.BackendID]string{"10.0.0.1:8080": "ads"}
-	table := NewTable(map[binnacle.Group][]Mark{"shop": marks}, func(id binnacle.BackendID) string { return names[id] })
+	names, err := backendnames.Open(t.Context(), statetest.Memory(t), testkit.Log(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	go names.Run(t.Context())
+	if _, err := names.Set(t.Context(), "ads", []binnacle.BackendID{"10.0.0.1:8080"}); err != nil {
+		t.Fatal(err)
+	}
+	table := NewTable(map[binnacle.Group][]Mark{"shop": marks}, names.Directory())
 	at := func(endpoint string, lacks ...binnacle.BackendID) Exposure {
 		method, route, _ := strings.Cut(endpoint, " ")
 		return Exposure{Method: method, Route: route, IsSustained: true, Lacks: lacks}

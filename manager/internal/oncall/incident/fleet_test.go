@@ -126,7 +126,7 @@ func (f *fleet) restart() {
 	}
 	w, err := open(f.t.Context(), f.now, Options{
 		Dir: f.dir, Incomplete: func(binnacle.Group) time.Time { return time.Time{} }, Events: f, Store: f.store, Traffic: f.traffic,
-		Node: func(id binnacle.NodeID) (Node, bool) { return Node{string(id), simGroup}, true },
+		NodeNames: noNames,
 		Endpoints: func(context.Context, binnacle.Group, binnacle.Revision) ([]api.Endpoint, error) {
 			return f.declared, nil
 		},
@@ -143,6 +143,8 @@ func (f *fleet) restart() {
 	}
 	f.watcher, f.started = w, f.now
 }
+
+func noNames() map[binnacle.NodeID]string { return nil }
 
 func (f *fleet) route(path string, rate float64) *route {
 	r := &route{path: path, backend: "orders:80", rate: rate, latency: 20 * time.Millisecond}

@@ -1,16 +1,15 @@
 package incident
 
 import (
-	"cmp"
 	"context"
 	"iter"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/harmfilter"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
@@ -81,10 +80,10 @@ func (w *Watcher) recordOf(s *history.Stored) history.Record {
 }
 
 // Select returns a count of the incident with an id, and what selects its requests; see history.Record.Select.
-func (w *Watcher) Select(id string, kind api.HarmKind, episode int) (harm.Selected, bool) {
+func (w *Watcher) Select(id string, kind api.HarmKind, episode int) (harmfilter.Selected, bool) {
 	s := w.history.Get(id)
 	if s == nil {
-		return harm.Selected{}, false
+		return harmfilter.Selected{}, false
 	}
 	r := w.recordOf(s)
 	return r.Select(kind, episode, func(digest string) string { return w.nameOf(&r, digest) }), true
@@ -173,14 +172,7 @@ func (w *Watcher) names() wording.Names {
 }
 
 func (w *Watcher) groupNames() wording.Names {
-	return wording.Names{
-		Services: w.services(),
-		Node: func(id binnacle.NodeID) string {
-			n, _ := w.o.Node(id)
-			return cmp.Or(n.Name, string(id))
-		},
-		Backends: w.o.BackendNames.Directory(),
-	}
+	return wording.Names{Services: w.services(), Nodes: w.o.NodeNames(), Backends: w.o.BackendNames.Directory()}
 }
 
 func (w *Watcher) services() services.Directory {

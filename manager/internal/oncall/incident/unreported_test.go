@@ -81,9 +81,9 @@ func (s *site) start() {
 	yes := func() bool { return true }
 	w, err := Open(ctx, Options{
 		Dir: s.dir, Store: s.store, Events: log, Gateways: list, Incomplete: func(binnacle.Group) time.Time { return time.Time{} },
-		Node:     func(binnacle.NodeID) (Node, bool) { return Node{}, false },
-		Rollouts: func(context.Context) ([]api.Rollout, error) { return nil, nil },
-		Lines:    func(context.Context) []api.Trouble { return nil }, Firing: func() []api.Alert { return nil },
+		NodeNames: noNames,
+		Rollouts:  func(context.Context) ([]api.Rollout, error) { return nil, nil },
+		Lines:     func(context.Context) []api.Trouble { return nil }, Firing: func() []api.Alert { return nil },
 		Ready: yes, Leads: yes, CutOff: func() bool { return false }, Alert: func() {}, Log: quiet, Metrics: metrics.NewSet(),
 	})
 	if err != nil {

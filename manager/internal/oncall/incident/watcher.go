@@ -75,8 +75,8 @@ type Options struct {
 	IsLooping func([]binnacle.Group) bool
 	// Deploys lists those that have started within a range.
 	Deploys func(ctx context.Context, since, until time.Time) ([]api.Deploy, error)
-	// BackendDeploys has those of backends. The Watcher adds its Incidents.
-	BackendDeploys episodes.BackendDeploys
+	// BackendDeploys lists those of backends that have started within a range, the oldest first.
+	BackendDeploys func(since, until time.Time) []api.BackendDeploy
 	// IsDeclared reports whether a group is that of unmanaged gateways, whose changes are not known.
 	IsDeclared func(binnacle.Group) bool
 
@@ -86,9 +86,9 @@ type Options struct {
 	// stands only for itself.
 	Incomplete func(binnacle.Group) time.Time
 	Events     history.Events
-	// Node looks up an enrolled node.
-	Node     func(binnacle.NodeID) (Node, bool)
-	Rollouts func(context.Context) ([]api.Rollout, error)
+	// NodeNames returns those of the enrolled nodes.
+	NodeNames func() map[binnacle.NodeID]string
+	Rollouts  func(context.Context) ([]api.Rollout, error)
 	// Lines returns what the summary lists, and Firing the alerts, for the history.
 	Lines  func(context.Context) []api.Trouble
 	Firing func() []api.Alert
@@ -100,12 +100,6 @@ type Options struct {
 	Alert   func()
 	Log     *slog.Logger
 	Metrics *metrics.Set
-}
-
-// Node is what a Watcher needs to know of a node.
-type Node struct {
-	Name  string
-	Group binnacle.Group
 }
 
 // A Watcher finds incidents and keeps their history. It is safe for concurrent use.
@@ -223,6 +217,12 @@ func (w *Watcher) detect(ctx context.Context, now time.Time) error {
 	facts := w.standingFacts(now, before)
 	w.detector.Accept(harm.EndingDeclared, before.Declared(facts.Stored)...)
 	err := w.addFindings(ctx, &facts)
+	if w.o.BackendDeploys != nil && len(facts.Findings)+len(before.Incidents) > 0 {
+		facts.BackendDeploys = w.o.BackendDeploys(time.Time{}, time.Time{})
+	}
+	if len(facts.BackendDeploys) > 0 {
+		facts.Earlier = slices.Collect(w.records(time.Time{}, time.Time{}))
+	}
 	state := w.settle(ctx, episodes.Make(*before, facts), facts)
 	w.state.Store(&state)
 	wake(w.counter.asked)
@@ -267,8 +267,6 @@ func (w *Watcher) standingFacts(now time.Time, s *episodes.State) episodes.Facts
 		Now: now, Counted: w.counter.answers(), LastLate: time.Unix(0, w.lastLate.Load()), Stored: w.stored(s),
 		Unmanaged: map[binnacle.Group]bool{}, Looping: map[binnacle.Group]bool{},
 	}
-	facts.BackendDeploys = w.o.BackendDeploys
-	facts.BackendDeploys.Incidents = w.records
 	facts.Marks = w.marks()
 	facts.Sightings, facts.Agents, facts.Users = w.tracer.answers()
 	for _, in := range s.Incidents {

@@ -129,7 +129,7 @@ func (s *Store) tableOf(all map[string]record) importance.Table {
 	for _, r := range all {
 		byGroup[r.Group] = append(byGroup[r.Group], r.Mark)
 	}
-	return importance.NewTable(byGroup, s.o.Backends().NameOf)
+	return importance.NewTable(byGroup, s.o.Backends())
 }
 
 // Counts returns how many marks each group has.

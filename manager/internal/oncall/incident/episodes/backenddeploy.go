@@ -1,7 +1,6 @@
 package episodes
 
 import (
-	"iter"
 	"slices"
 	"time"
 
@@ -9,6 +8,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/backenddeploys"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 )
@@ -19,21 +19,11 @@ import (
 // deployedWithin is how long before some harm a deploy is named, and how long before the deploy that harm clears it.
 const deployedWithin = time.Hour
 
-// BackendDeploys has the facts about the deploys of backends. Its zero value has none.
-type BackendDeploys struct {
-	// Within returns those that have started within a range, the oldest first.
-	Within func(since, until time.Time) []api.BackendDeploy
-	// IsOf reports whether one is of a backend that is blamed for the harm at some endpoints.
-	IsOf func(d api.BackendDeploy, blamed binnacle.BackendID, harmed []api.IncidentEndpoint) bool
-	// Incidents yields those that overlap a range.
-	Incidents func(since, until time.Time) iter.Seq[*history.Record]
-}
-
 // nameBackendDeploys ends the change of each episode with the latest deploy that coincides with it.
 func (m *maker) nameBackendDeploys() {
 	for in, e := range m.all {
 		isOfRequests := e.Kind == api.IncidentFailing || e.Kind == api.IncidentSlow
-		if in.IsPast || !isOfRequests || m.BackendDeploys.Within == nil {
+		if in.IsPast || !isOfRequests {
 			continue
 		}
 		found := m.backendDeployBefore(in.Group, e)
@@ -49,7 +39,10 @@ func (m *maker) nameBackendDeploys() {
 func (m *maker) backendDeployBefore(g binnacle.Group, e *episode) api.BackendDeploy {
 	// The start of an episode is that of an export, and its first harm can lie at the end of that.
 	slack := max((e.figures.blur-tally.Step)/2, harm.ExportInterval) + harm.Tick
-	for _, d := range slices.Backward(m.BackendDeploys.Within(e.Since.Add(-deployedWithin), time.Time{})) {
+	for _, d := range slices.Backward(m.BackendDeploys) {
+		if e.Since.Sub(d.Started) > deployedWithin {
+			break
+		}
 		surelyBefore := earliestOf(d).Add(-slack)
 		if d.Group == g && !e.Since.Before(surelyBefore) && m.isOwnDeploy(e, d) && !m.hadSameHarm(g, e, surelyBefore) {
 			return d
@@ -64,12 +57,7 @@ func (m *maker) hadSameHarm(g binnacle.Group, e *episode, before time.Time) bool
 	isSame := func(p history.Record) bool {
 		return p.Since.Before(before) && (p.Until.IsZero() || p.Until.After(since)) && e.isSameHarm(&p)
 	}
-	for r := range m.BackendDeploys.Incidents(since, before) {
-		if r.Group == g && slices.ContainsFunc(r.AllParts(), isSame) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(m.Earlier, func(r *history.Record) bool { return r.Group == g && slices.ContainsFunc(r.AllParts(), isSame) })
 }
 
 func earliestOf(d api.BackendDeploy) time.Time {
@@ -81,7 +69,7 @@ func earliestOf(d api.BackendDeploy) time.Time {
 
 // isOwnDeploy reports whether a deploy is of a backend that an episode blames, or of its origin.
 func (m *maker) isOwnDeploy(e *episode, d api.BackendDeploy) bool {
-	isBlamed := func(b binnacle.BackendID) bool { return m.BackendDeploys.IsOf(d, b, e.Endpoints) }
+	isBlamed := func(b binnacle.BackendID) bool { return backenddeploys.IsOf(d, b, e.Endpoints, m.Names.Backends) }
 	isOrigin := func(o api.IncidentOrigin) bool {
 		isEntry := len(o.Path) > 0 && o.Path[0] == d.Backend
 		return isEntry || o.Service == d.Backend || o.Call == d.Backend

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/importance"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
@@ -33,7 +34,9 @@ type Facts struct {
 	Agents map[int]string
 	Users  map[int]int
 
-	BackendDeploys BackendDeploys
+	// BackendDeploys has the oldest first. Earlier has the incidents that can clear them.
+	BackendDeploys []api.BackendDeploy
+	Earlier        []*history.Record
 
 	// Stored has the latest record of each key that is open in the history, or that the last result has.
 	Stored map[string]history.Record

@@ -9,6 +9,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/harmfilter"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/failures"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
@@ -27,7 +28,7 @@ type figures struct {
 	// impacts has what marks ask about those endpoints. It is set while the episode lasts.
 	impacts map[api.IncidentEndpoint]impact
 	// selections find those requests among the traces.
-	selections []harm.Selection
+	selections []harmfilter.Selection
 	// usual is the share that the course was tested against.
 	usual float64
 	blur  time.Duration

@@ -11,8 +11,8 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/harmfilter"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/failures"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
 // This file describes the requests that an episode has counted, so that a search of traces finds just those.
@@ -38,14 +38,14 @@ type gathering struct {
 }
 
 // selections describes the cells that the figures of an episode add up. during is the time of all its harm.
-func (v view) selections(e *episode, got *figures, during failures.Period) (all []harm.Selection) {
+func (v view) selections(e *episode, got *figures, during failures.Period) (all []harmfilter.Selection) {
 	gathered := map[likeness]*gathering{}
 	for i, to := v.within(during); i < to; i++ {
 		step := failures.Period{Since: v.edges[i], Until: v.edges[i+1]}
 		for at, cells := range v.cells[i] {
 			for _, cell := range cells {
 				isStray := cell.Kind == v.kind && got.Harmed > 0 && !step.Overlaps(got.Period)
-				if cell.N == 0 || got.atEndpoints[at] == 0 || isStray || !harm.IsTraced(cell.Kind) {
+				if cell.N == 0 || got.atEndpoints[at] == 0 || isStray || !harmfilter.IsTraced(cell.Kind) {
 					continue
 				}
 				like := likeness{kind: cell.Kind, isUnrouted: at.Route == ""}
@@ -62,9 +62,9 @@ func (v view) selections(e *episode, got *figures, during failures.Period) (all 
 	for like, g := range gathered {
 		p := v.widened(g, like.kind, got.margin())
 		filters := e.confinement().narrow(g.filters(like))
-		all = append(all, harm.Selection{Kind: like.kind, Since: p.Since.UTC(), Until: p.Until.UTC(), Filters: filters, SlowerThan: like.limit})
+		all = append(all, harmfilter.Selection{Kind: like.kind, Since: p.Since.UTC(), Until: p.Until.UTC(), Filters: filters, SlowerThan: like.limit})
 	}
-	slices.SortFunc(all, func(a, b harm.Selection) int {
+	slices.SortFunc(all, func(a, b harmfilter.Selection) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.SlowerThan, b.SlowerThan), cmp.Compare(a.Filters, b.Filters))
 	})
 	return all

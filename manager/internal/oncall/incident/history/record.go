@@ -13,6 +13,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/alerting"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/report/words"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/harmfilter"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/failures"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/importance"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
@@ -38,7 +39,7 @@ type Record struct {
 	Scopes  []Scope   `json:"scopes,omitempty"`
 	Counted time.Time `json:"counted,omitzero"`
 	// Selections find the counted requests among the traces. They are nil unless the store has counted them.
-	Selections []harm.Selection `json:"selections,omitempty"`
+	Selections []harmfilter.Selection `json:"selections,omitempty"`
 	// Exposures has what an episode has done at some of its ExposureCount endpoints, as far as marks ask about that.
 	Exposures     []importance.Exposure `json:"exposures,omitempty"`
 	ExposureCount int                   `json:"exposure_count,omitempty"`

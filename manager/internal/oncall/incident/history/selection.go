@@ -11,6 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/harmfilter"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -18,19 +19,19 @@ import (
 
 // Select returns a count of a record with what selects its requests. An empty kind stands for all that spans show. The
 // first episode is 1, and 0 stands for all. nameOf returns the consumer of a digest, or "". It may be nil.
-func (r *Record) Select(kind api.HarmKind, episode int, nameOf func(digest string) string) harm.Selected {
+func (r *Record) Select(kind api.HarmKind, episode int, nameOf func(digest string) string) harmfilter.Selected {
 	// A request has begun at most so long before its end, apart from the time that slow ones take.
 	const longestRequest = time.Minute
 
 	counted, parts := r, r.AllParts()
 	if episode > len(parts) {
-		return harm.Selected{}
+		return harmfilter.Selected{}
 	}
 	if episode > 0 {
 		parts = parts[episode-1 : episode]
 		counted = &parts[0]
 	}
-	s := harm.Selected{HarmCount: counted.countOf(kind)}
+	s := harmfilter.Selected{HarmCount: counted.countOf(kind)}
 	if counted.CountsByKind()[api.HarmSlow] > 0 {
 		s.Certainty = cmp.Or(s.Certainty, r.CountsByKind().CertaintyOf(kind))
 	}
@@ -62,7 +63,7 @@ func (r *Record) Select(kind api.HarmKind, episode int, nameOf func(digest strin
 func (r *Record) countOf(kind api.HarmKind) api.HarmCount {
 	var n uint64
 	for own, count := range r.CountsByKind() {
-		if own == kind || (kind == "" && harm.IsTraced(own)) {
+		if own == kind || (kind == "" && harmfilter.IsTraced(own)) {
 			n += count
 		}
 	}
@@ -70,13 +71,13 @@ func (r *Record) countOf(kind api.HarmKind) api.HarmCount {
 }
 
 // selections returns those of an episode for one kind, or for all.
-func (r *Record) selections(kind api.HarmKind) (all []harm.Selection) {
+func (r *Record) selections(kind api.HarmKind) (all []harmfilter.Selection) {
 	counts := r.CountsByKind()
 	for _, own := range counts.Kinds() {
-		if !harm.IsTraced(own) || (kind != "" && own != kind) {
+		if !harmfilter.IsTraced(own) || (kind != "" && own != kind) {
 			continue
 		}
-		stored := slices.DeleteFunc(slices.Clone(r.Selections), func(s harm.Selection) bool { return s.Kind != own })
+		stored := slices.DeleteFunc(slices.Clone(r.Selections), func(s harmfilter.Selection) bool { return s.Kind != own })
 		if len(stored) == 0 {
 			stored = append(stored, r.selectionBySentence(own))
 		}
@@ -86,8 +87,8 @@ func (r *Record) selections(kind api.HarmKind) (all []harm.Selection) {
 }
 
 // selectionBySentence selects by what an episode says. That serves for estimates, and for the records of versions up to 0.9.
-func (r *Record) selectionBySentence(kind api.HarmKind) harm.Selection {
-	s := harm.Selection{Kind: kind, Since: r.Since.Add(-harm.ExportInterval)}
+func (r *Record) selectionBySentence(kind api.HarmKind) harmfilter.Selection {
+	s := harmfilter.Selection{Kind: kind, Since: r.Since.Add(-harm.ExportInterval)}
 	if !r.Until.IsZero() {
 		s.Until = r.Until.Add(harm.ExportInterval)
 	}

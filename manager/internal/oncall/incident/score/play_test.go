@@ -90,9 +90,7 @@ func watcherOptions(t *testing.T, w *world) incident.Options {
 	yes := func() bool { return true }
 	return incident.Options{
 		Store: statetest.Memory(t), Events: log, Ready: yes, Leads: yes, CutOff: func() bool { return false }, Alert: func() {}, Log: quiet, Metrics: metrics.NewSet(),
-		Node: func(id binnacle.NodeID) (incident.Node, bool) {
-			return incident.Node{Name: string(id), Group: fleet.Group}, true
-		},
+		NodeNames: func() map[binnacle.NodeID]string { return nil },
 		Endpoints: func(_ context.Context, _ binnacle.Group, revision binnacle.Revision) (list []api.Endpoint, _ error) {
 			for _, e := range w.Endpoints {
 				if !slices.ContainsFunc(w.faults, func(f *fault) bool { return f.revision == revision && f.endpoint == e }) {

@@ -27,7 +27,7 @@ const (
 
 // Names says what nodes, backends and groups are called in a sentence.
 type Names struct {
-	Node     func(binnacle.NodeID) string
+	Nodes    map[binnacle.NodeID]string
 	Backends *backendnames.Directory // may be nil
 	// Address stands in for its host, if that is the one backend to blame.
 	Address binnacle.BackendID
@@ -36,6 +36,9 @@ type Names struct {
 	// Services has the names of the groups.
 	Services services.Directory
 }
+
+// Node returns the name of a gateway, or else its id.
+func (n Names) Node(id binnacle.NodeID) string { return cmp.Or(n.Nodes[id], string(id)) }
 
 // Describe returns what a cluster of findings says, without times and counts. agent is the user agent that
 // its requests share, if any.

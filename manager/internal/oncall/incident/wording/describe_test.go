@@ -47,7 +47,7 @@ func TestDescribe(t *testing.T) {
 			"/endpoints", "/requests?" + since + "&status=403", api.Warning,
 		},
 	} {
-		in, w, _ := Describe(tt.findings, Names{Node: func(id binnacle.NodeID) string { return string(id) }, SeveralGroups: true}, "")
+		in, w, _ := Describe(tt.findings, Names{SeveralGroups: true}, "")
 		in.Since = time.Date(2030, 1, 1, 10, 20, 0, 0, time.UTC)
 		SetLinks(&in, &tt.findings[0], false)
 		in.Summary = w.Phrases(&in, time.Time{})

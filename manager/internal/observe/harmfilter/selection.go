@@ -1,4 +1,6 @@
-package harm
+// Package harmfilter says which kept requests are those that an incident has counted. Incidents store such selections,
+// and package requests searches for them.
+package harmfilter
 
 import (
 	"time"
@@ -25,7 +27,7 @@ type Selection struct {
 // IsTraced reports whether spans tell the requests of a kind from others.
 func IsTraced(kind api.HarmKind) bool { return kind != api.HarmMissing && kind != api.HarmEmpty }
 
-// Query returns the search for the requests of s at any time. It undoes KindOf.
+// Query returns the search for the requests of s at any time. It undoes harm.KindOf.
 func (s *Selection) Query() api.RequestQuery {
 	const served = "served"
 
