@@ -14,8 +14,10 @@ import (
 
 	"github.com/binnacle-project/binnacle/internal/alerting/evaluator"
 	"github.com/binnacle-project/binnacle/internal/alerting/notify"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/marking"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
 	"github.com/binnacle-project/binnacle/manager/operatorapi"
 )
 
@@ -61,25 +63,28 @@ func (m *Manager) openOnCall(ctx context.Context, status operatorapi.Options) er
 		Status:    status,
 		Rules: evaluator.Options{
 			RulesFile: o.RulesFile, Interval: cmp.Or(o.Interval, ownInterval), PageURL: o.PageURL,
-			WriteOwn: m.writeMetrics, Appendable: ruleResults{m}, Log: m.opts.Log,
+			WriteOwn: m.writeMetrics, Appendable: ruleResults{m},
 		},
 		Receivers: notify.Options{
 			Settings: o.Settings, Dir: filepath.Join(m.opts.DataDir, "alerts"),
 			Leads: m.store.Leads, CutOffSince: m.group.CutOffSince,
-			StoredPageURL: func() string { return m.receivers.PageURL() },
-			Damaged:       m.damaged, Log: m.opts.Log,
+			Damaged: m.damaged,
 		},
-		Marks:      marking.Options{Flags: o.Marks},
-		Pipeline:   m.pipeline,
-		Objectives: m.objectives,
-		DataDir:    m.opts.DataDir,
-		Cluster:    cmp.Or(o.Cluster, string(m.authority.Cluster())),
-		Metrics:    m.set,
+		Marks:    marking.Options{Flags: o.Marks},
+		Pipeline: m.pipeline,
+		Objectives: objectives.Options{Store: m.consumers, Fleet: &m.exporters, Traffic: func() traffic.Reader {
+			return traffic.Reader{Metrics: m.evidence(), Unreplicated: m.replication.MissingCounts, NodeName: m.nodeName}
+		}},
+		Log:     m.opts.Log,
+		DataDir: m.opts.DataDir,
+		Cluster: cmp.Or(o.Cluster, string(m.authority.Cluster())),
+		Metrics: m.set,
 	})
 	if err != nil {
 		return err
 	}
 	m.incidents = s.Incidents
+	m.objectives = s.Objectives
 	m.operatorAPI = s.API
 	m.alerts = s.Rules
 	m.notifier = s.Notifier

@@ -11,19 +11,16 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/internal/storage/backupfile"
 	"github.com/binnacle-project/binnacle/manager/backup"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
-	"github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
 	"github.com/binnacle-project/binnacle/manager/revocations"
 )
 
-// openConsumers opens the count by consumer, and the budgets in it. Erasures hold before anything can be read.
+// openConsumers opens the count by consumer. Erasures hold before anything can be read.
 func (m *Manager) openConsumers(ctx context.Context) (err error) {
 	o := m.opts
 	if err := os.RemoveAll(filepath.Join(o.DataDir, downloadsFolder)); err != nil { // of a manager that was killed
@@ -44,34 +41,19 @@ func (m *Manager) openConsumers(ctx context.Context) (err error) {
 		return fmt.Errorf("open the usage of consumers: %w", err)
 	}
 	m.onStop("consumers", func(context.Context) error { return m.consumers.Close() })
-	m.objectives, err = objectives.Open(ctx, objectives.Options{
-		Store: m.consumers, State: m.store, Log: o.Log, Metrics: m.set,
-		// The parts behind these open later.
-		Traffic: func() traffic.Reader {
-			return traffic.Reader{Metrics: m.evidence(), Unreplicated: m.replication.MissingCounts, NodeName: m.nodeName}
-		},
-		Services: func() services.Directory { return m.senders.Directory() },
-		Incidents: func(ctx context.Context, since, until time.Time) ([]api.Incident, error) {
-			return m.incidents.List(ctx, since, until)
-		},
-		Rollouts: func(ctx context.Context) ([]api.Rollout, error) { return m.rollout.Rollouts(ctx) },
-	})
-	if err != nil {
-		return err
-	}
 	return m.consumers.LoadErasures(ctx, m.store)
 }
 
 func (m *Manager) observeUsage(from binnacle.Origin, r *usage.Report) {
 	if r.Objectives {
-		m.objectives.Observe(from.Group, from.Node, r.Time, true)
+		m.exporters.Observe(from.Group, from.Node, r.Time, true)
 	} else {
 		m.pipeline.ObserveUsage(from, r)
 	}
 }
 
 func (m *Manager) observeExport(x *tally.Export) {
-	m.objectives.Observe(x.Group, x.Node, x.Until, false)
+	m.exporters.Observe(x.Group, x.Node, x.Until, false)
 	m.consumers.Heard(x.Node, x.Until)
 }
 

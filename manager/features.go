@@ -9,7 +9,6 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/diagnostics"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/emptygroup"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
 )
 
 // features lists the features besides those of the packages operatorapi, pipeline and oncall. A new
@@ -26,9 +25,8 @@ func (m *Manager) features() []feature.Feature {
 		emptygroup.API{IsLeft: m.senders.HasLeftEmptyGroup, Rules: m.ruleGroups, Silences: m.silences.List}.Feature(),
 		feature.Feature{Name: "harmful rollouts", Run: m.stopHarmfulRollouts},
 		m.heart.Feature(),
-		objectives.API{Objectives: m.objectives, Resolve: m.operatorAPI.ResolveFilters}.Feature(),
 		quotas.API{Quotas: m.quotas}.Feature(),
-		m.receivers.Feature(),
+		m.receivers.Feature(m.heart),
 		m.safekeeping.Feature(),
 		m.setup.Feature(),
 		shares.API{Shares: m.shares}.Feature(),

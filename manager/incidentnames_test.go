@@ -5,6 +5,7 @@ import (
 	"context"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -13,27 +14,25 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/notifications"
 	"github.com/binnacle-project/binnacle/manager/operatorapi"
 )
 
-type givenIncidents []api.Incident
-
-func (g givenIncidents) Current() []api.Incident { return g }
-
-func (g givenIncidents) List(context.Context, time.Time, time.Time) ([]api.Incident, error) {
-	return g, nil
-}
-
-// givenHistory has one incident, whose example request names its consumer.
+// givenHistory lists some incidents. The example request of the first names its consumer.
 type givenHistory struct {
-	operatorapi.History
-	in api.Incident
+	operatorapi.Incidents
+	all []api.Incident
 }
 
-func (g givenHistory) Get(string) (api.Incident, bool) { return g.in, true }
+func (g givenHistory) List(context.Context, time.Time, time.Time) ([]api.Incident, error) {
+	return slices.Clone(g.all), nil
+}
+
+func (g givenHistory) Get(string) (api.Incident, bool) { return g.all[0], true }
 
 func (g givenHistory) Detail(context.Context, string) (d api.IncidentDetail, err error) {
-	d.Incident, d.ExampleRequests = g.in, []api.KeptRequest{{Group: g.in.Groups[0], Consumer: g.in.Consumers[0].Name, Path: "/private"}}
+	d.Incident = g.all[0]
+	d.ExampleRequests = []api.KeptRequest{{Group: d.Groups[0], Consumer: d.Consumers[0].Name, Path: "/private"}}
 	return d, nil
 }
 
@@ -69,10 +68,11 @@ func TestWhoSeesTheConsumersOfAnIncident(t *testing.T) {
 			ConsumerCount: 1, Consumers: []api.IncidentConsumer{{Name: name}},
 		}
 	}
-	o := m.operatorAPI.Options
-	o.Incidents = givenIncidents{harming("acme", "edge"), harming("globex", "edge", "shop"), harming("hooli")}
-	o.History = givenHistory{in: harming("acme", "edge")}
-	a := operatorapi.New(o)
+	all := []api.Incident{harming("acme", "edge"), harming("globex", "edge", "shop"), harming("hooli")}
+	a := operatorapi.New(m.operatorAPI.Options)
+	a.AddStatus(operatorapi.Status{
+		List: func() notifications.List { return notifications.List{Current: all} }, Incidents: givenHistory{all: all}, Notifier: m.notifier,
+	})
 	var wg sync.WaitGroup
 	wg.Go(func() { _ = a.Run(t.Context()) })
 	t.Cleanup(wg.Wait)

@@ -24,9 +24,9 @@ func (m *Manager) incidentOptions() incident.Options {
 			}
 			return endpoints.Summaries(config)
 		},
-		Rollouts: m.rollout.Rollouts, Spares: m.spares, Revoked: m.credentials.IsRevoked, Budgets: m.objectives,
+		Rollouts: m.rollout.Rollouts, Spares: m.spares, Revoked: m.credentials.IsRevoked,
 		Aged:  m.date.Aged,
-		Ready: m.readyForQueries, Leads: m.store.Leads, CutOff: m.group.CutOff, Log: m.opts.Log,
+		Ready: m.readyForQueries, Leads: m.store.Leads, CutOff: m.group.CutOff,
 	}
 }
 

@@ -103,6 +103,7 @@ type Manager struct {
 	pipeline    *pipeline.Pipeline // has the four parts above, and the receiver
 	consumers   *consumers.Store
 	objectives  *objectives.Service
+	exporters   objectives.Fleet
 	access      *access.Access
 	proxies     access.TrustedProxies
 	remotes     remotes

@@ -24,7 +24,7 @@ func TestRefusingRemoteIsAnAlert(t *testing.T) {
 	})
 	sendMetrics(t, m, ways()[0], everyKind("sender", time.Now().Add(-time.Minute), time.Now(), 1))
 	fires := func() bool {
-		return slices.ContainsFunc(m.alerts.Firing(), func(a api.Alert) bool { return a.Name() == "BinnacleRemoteRefuses" })
+		return slices.ContainsFunc(m.alerts.Results().Firing, func(a api.Alert) bool { return a.Name() == "BinnacleRemoteRefuses" })
 	}
 	testkit.WaitFor(t, "the alert fires", fires)
 	var c api.Cluster

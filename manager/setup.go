@@ -23,9 +23,21 @@ func (o HeartbeatOptions) settings() heartbeat.Settings { return heartbeat.Setti
 
 // openSetup opens the heartbeat, what admins set through the API, and the list of what is still missing.
 func (m *Manager) openSetup(ctx context.Context) (err error) {
+	m.receivers, err = receivers.Open(ctx, receivers.Options{
+		State:       m.store,
+		Notifier:    m.notifier,
+		Flags:       m.alertFlags(),
+		CompleteURL: m.prefix.Complete,
+		Silence:     m.standby.Explain,
+		Record:      eventsink.Sink{Events: m.events, Log: m.log}.Record,
+		Log:         m.opts.Log,
+	})
+	if err != nil {
+		return err
+	}
 	m.heart = heartbeat.New(heartbeat.Options{
 		Settings:    m.opts.Heartbeat.settings(),
-		Stored:      func() heartbeat.Stored { return m.receivers.Watchdog() },
+		Stored:      m.receivers.Watchdog,
 		Rules:       m.ruleGroups,
 		Receivers:   m.notifier.Receivers,
 		Calls:       m.notifier.Calls(),
@@ -35,20 +47,6 @@ func (m *Manager) openSetup(ctx context.Context) (err error) {
 		Log:         m.opts.Log,
 		Metrics:     m.set,
 	})
-	m.receivers, err = receivers.Open(ctx, receivers.Options{
-		State:         m.store,
-		Notifier:      m.notifier,
-		Flags:         m.alertFlags(),
-		CompleteURL:   m.prefix.Complete,
-		LastHeartbeat: m.heart.Last,
-		WhyWithheld:   m.heart.WhyWithheld,
-		Silence:       m.standby.Explain,
-		Record:        eventsink.Sink{Events: m.events, Log: m.log}.Record,
-		Log:           m.opts.Log,
-	})
-	if err != nil {
-		return err
-	}
 	m.setup, err = setup.Open(ctx, m.store, m.setupFacts, m.log)
 	return err
 }
@@ -71,7 +69,7 @@ func (m *Manager) setupFacts() setup.Facts {
 	f := setup.Facts{
 		Receivers:       all,
 		Unheard:         map[binnacle.Group]string{},
-		Settings:        m.receivers.Settings(),
+		Settings:        m.receivers.Settings(m.heart),
 		HasManagedNodes: m.seatsHeld() > 0,
 		HasBackup:       m.opts.backsUpElsewhere() || m.safekeeping.WasDownloaded(),
 		Prefix:          string(m.prefix),

@@ -66,7 +66,7 @@ func TestManagerCallsItsWatchdog(t *testing.T) {
 	})
 	wantMissingSteps(t, adminClientOf(t, m), "receiver", "heartbeat", "backups", "versions") // No call has succeeded.
 	testkit.WaitFor(t, "the watchdog's refusal is a warning", func() error {
-		lines := m.operatorAPI.Attention(t.Context())
+		lines := must(adminClientOf(t, m).Cluster(t.Context())).Health.Attention
 		isWarning := func(l api.Trouble) bool {
 			return l.Key == "heartbeat/watchdog" && l.Severity == api.Warning && !strings.Contains(l.Text, "s3cret")
 		}

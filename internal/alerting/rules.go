@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/common/model"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 )
 
@@ -43,6 +44,13 @@ const (
 const (
 	IncidentRule        = "BinnacleIncident"
 	IncidentWarningRule = "BinnacleIncidentWarning"
+)
+
+// The rules whose alerts an incident can cover.
+const (
+	NodeDownRule      = "BinnacleNodeDown"
+	NoReadyNodeRule   = "BinnacleNoReadyNode"
+	RolloutFailedRule = "BinnacleRolloutFailed"
 )
 
 // ReopenWithin is how long after its end an incident is continued if its cause returns.
@@ -92,6 +100,18 @@ func incidentRule(name string, severity Severity) Rule {
 	}
 }
 
+// IncidentAlert returns the alert that the built-in rule for a severity raises for one group of an incident. It
+// has no name if there is no such rule.
+func IncidentAlert(key string, g binnacle.Group, severity api.Severity, sentence string) api.Alert {
+	rule := map[api.Severity]string{api.Critical: IncidentRule, api.Warning: IncidentWarningRule}[severity]
+	labels := map[string]string{"alertname": rule, "severity": string(severity), binnacle.LabelJob: binnacle.ServiceManager}
+	labels["incident"] = binnacle.Line(strings.TrimPrefix(key, "incident/"))
+	if g != "" {
+		labels[binnacle.LabelGroup] = binnacle.Line(string(g))
+	}
+	return api.Alert{Labels: labels, Annotations: map[string]string{"summary": binnacle.Line(sentence), "description": incidentDescription}}
+}
+
 // Rules returns the table. Rules about the whole cluster drop the label instance, so
 // that all managers of a group raise the same alert.
 func Rules() []Rule {
@@ -117,7 +137,7 @@ func Rules() []Rule {
 			Description: "If a manager fails now, its unreplicated telemetry is lost. Run `binnacle managers` to see the lag, and check this manager's disk, CPU and network.",
 		},
 		{
-			Name: "BinnacleNodeDown", Severity: Critical, // --down-after has passed already
+			Name: NodeDownRule, Severity: Critical, // --down-after has passed already
 			Expr:        `max by (job, group, node) (binnacle_node_down) and on (job) binnacle_nodes{state="down"} > 0`,
 			Summary:     "Node {{ $labels.node }} of {{ $labels.group }} is down",
 			Description: "It has been removed from service discovery. Run `binnacle nodes` to see why, or `binnacle nodes forget` if the node is gone permanently.",
@@ -128,7 +148,7 @@ func Rules() []Rule {
 			Description: "Its in-flight requests failed, and it was restarted. Give the node more memory, or lower the gateway's limits.",
 		},
 		{
-			Name: "BinnacleNoReadyNode", For: time.Minute, Severity: Critical,
+			Name: NoReadyNodeRule, For: time.Minute, Severity: Critical,
 			Expr:        `max by (job) (binnacle_nodes_ready) == 0 and sum by (job) (binnacle_nodes{state!="left"}) > 0`,
 			Summary:     "Service discovery lists no nodes for load balancers",
 			Description: "Nodes are registered, but none is ready. Run `binnacle nodes` to see why.",
@@ -213,7 +233,7 @@ func Rules() []Rule {
 			Description: "Its gate saw too little traffic to decide. Review it with `binnacle rollout status`, then run `binnacle rollout promote` or `binnacle rollout abort`.",
 		},
 		{
-			Name: "BinnacleRolloutFailed", Severity: Warning, Expr: `max by (job, group) (binnacle_rollout_failed) > 0`,
+			Name: RolloutFailedRule, Severity: Warning, Expr: `max by (job, group) (binnacle_rollout_failed) > 0`,
 			Summary:     "A rollout of {{ $labels.group }} failed",
 			Description: "Its nodes roll back automatically. Run `binnacle rollout status` to see the reason. The alert resolves at the group's next rollout, or after a day.",
 		},

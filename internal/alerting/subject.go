@@ -1,6 +1,7 @@
 package alerting
 
 import (
+	"maps"
 	"sync"
 
 	"github.com/binnacle-project/binnacle"
@@ -27,6 +28,12 @@ var builtInRules = sync.OnceValue(func() map[string]Rule {
 func IsBuiltIn(name string) bool {
 	_, isKnown := builtInRules()[name]
 	return isKnown
+}
+
+// IsBuiltInAs reports whether the table has a rule with exactly these parts.
+func IsBuiltInAs(name, expr string, labels, annotations map[string]string) bool {
+	r := builtInRules()[name]
+	return expr == r.Expr && maps.Equal(labels, r.labels()) && maps.Equal(annotations, r.annotations())
 }
 
 // IsOfTraffic reports whether a rule of the table tells of harm to requests.

@@ -45,9 +45,9 @@ var ownRules = []struct {
 	// isWider is set if the rule also fires for troubles that have no such line.
 	isWider bool
 }{
-	{rule: "BinnacleNodeDown", key: "node/*/state", label: "node"},
+	{rule: NodeDownRule, key: "node/*/state", label: "node"},
 	{rule: "BinnacleRolloutAsks", key: "rollout/*", label: binnacle.LabelGroup},
-	{rule: "BinnacleRolloutFailed", key: "rollout/*", label: binnacle.LabelGroup},
+	{rule: RolloutFailedRule, key: "rollout/*", label: binnacle.LabelGroup},
 	{rule: UndeliveredRule, key: "receiver/*", label: "receiver"},
 	{rule: UnreachedRule, key: "receiver/*", label: "receiver"},
 	{rule: "BinnacleNoQuorum", key: "managers/quorum"},

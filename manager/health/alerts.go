@@ -47,15 +47,3 @@ func receiverTrouble(r *api.AlertReceiver) api.Trouble {
 	t.Text += ": " + cmp.Or(r.Error, "it takes too long")
 	return t
 }
-
-// StandsFor reports whether an incident is the trouble that the summary shows in place of an alert.
-func StandsFor(in *api.Incident, a api.Alert) bool {
-	if len(in.Summary) == 0 {
-		return false
-	}
-	t := api.Trouble{Key: in.Key, Severity: in.Severity, Subject: in.Summary[0].Text}
-	if len(in.Groups) == 1 {
-		t.Group = in.Groups[0]
-	}
-	return alerting.Tells(a, t)
-}

@@ -84,10 +84,4 @@ binnacle_trouble{trouble="node/lease_ended",group="shop",severity="critical",sum
 	if after := len(Troubles(s)); after != before {
 		t.Errorf("the alert of a line has made %d lines of %d", after, before)
 	}
-	for group, want := range map[binnacle.Group]bool{"shop": true, "other": false} {
-		in := api.Incident{Key: "node/n-b/lease_ended", Severity: api.Critical, Groups: []binnacle.Group{group}, Summary: []api.Phrase{{Text: "Node b"}}}
-		if StandsFor(&in, alert) != want {
-			t.Errorf("StandsFor a line of %s: want %v", group, want)
-		}
-	}
 }

@@ -13,7 +13,6 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/alerting/notify"
 	"github.com/binnacle-project/binnacle/internal/logs/audit"
 	"github.com/binnacle-project/binnacle/internal/logs/events"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
@@ -26,14 +25,11 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/credentiallists"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
-	"github.com/binnacle-project/binnacle/manager/internal/fleet/overview"
+	"github.com/binnacle-project/binnacle/manager/internal/fleet/nodes"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
-	"github.com/binnacle-project/binnacle/manager/internal/observe/requests"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
 	"github.com/binnacle-project/binnacle/manager/internal/operators/login"
 	"github.com/binnacle-project/binnacle/manager/peering"
 	"github.com/binnacle-project/binnacle/manager/replication"
@@ -57,15 +53,10 @@ type Options struct {
 	Activity *activity.Aggregator
 	Audit    *audit.Log
 	Refusals *audit.Refusals
-	Notifier *notify.Notifier
 	// Telemetry answers the queries behind /v1/traffic; nil means Metrics.
 	Telemetry rollout.Telemetry
 	// Consumers has the names of consumers that filters know. It may be nil.
 	Consumers *consumers.Store
-	// Objectives has the spent budgets for the rows of services. It may be nil.
-	Objectives *objectives.Service
-	// MarkCounts returns how many marks of endpoints each group has. It may be nil.
-	MarkCounts func() map[binnacle.Group]int
 	// Credentials has the names of API keys that filters know. It may be nil.
 	Credentials *credentiallists.Lists
 	// Senders has the declared gateways; nil means that there are none.
@@ -76,14 +67,6 @@ type Options struct {
 	Grafana string
 	// Notice is the line above every view of the page, or empty.
 	Notice string
-	// Silences has the silences and acknowledgements; nil means that there are none.
-	Silences *silences.Store
-	// Firing returns the alerts that fire.
-	Firing func() []api.Alert
-	// Incidents is the source of incidents; nil means that there are none.
-	Incidents Incidents
-	// History has them by id; nil means that none has one.
-	History History
 	// TraceAPI serves Jaeger's query API; nil means that of Traces.
 	TraceAPI http.Handler
 	// TraceStore is what TraceAPI reads; nil means Traces.
@@ -142,22 +125,6 @@ type Options struct {
 	Log *slog.Logger
 }
 
-// Incidents finds incidents in the traffic and keeps the history of all.
-type Incidents interface {
-	// Current returns the incidents of the traffic that last or have just ended.
-	Current() []api.Incident
-	// List returns the incidents that overlap a range of time, whose ends may be zero.
-	List(ctx context.Context, since, until time.Time) ([]api.Incident, error)
-}
-
-// History has the incidents by their ids.
-type History interface {
-	requests.Incidents
-	Get(id string) (api.Incident, bool)
-	Detail(ctx context.Context, id string) (api.IncidentDetail, error)
-	Append(ctx context.Context, id string, e api.TimelineEntry) error
-}
-
 // ClusterKey rotates the cluster key. Changes run at the leader.
 type ClusterKey interface {
 	Status() api.ClusterKey
@@ -171,7 +138,7 @@ type ClusterKey interface {
 type API struct {
 	Options
 	features []feature.Feature
-	overview overview.API
+	view     nodes.View
 	cross    *http.CrossOriginProtection
 	failures *login.Failures
 	catalog  *filters.Catalog
@@ -223,12 +190,6 @@ func (a *API) Run(ctx context.Context) error {
 	wg.Wait()
 	return errors.Join(errs...)
 }
-
-// Attention returns what needs attention now, as GET /v1/cluster lists it.
-func (a *API) Attention(ctx context.Context) []api.Trouble { return a.overview.Attention(ctx) }
-
-// WriteGauges writes the same list as the metrics that the alert rules read.
-func (a *API) WriteGauges(w io.Writer) { a.overview.WriteGauges(w) }
 
 // troubles asks each feature what needs attention.
 func (a *API) troubles(nodes []api.Node) (all []api.Trouble) {

@@ -16,18 +16,13 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/fleet/discovery"
 	"github.com/binnacle-project/binnacle/manager/internal/fleet/license"
 	"github.com/binnacle-project/binnacle/manager/internal/fleet/nodes"
-	"github.com/binnacle-project/binnacle/manager/internal/fleet/overview"
 	"github.com/binnacle-project/binnacle/manager/internal/keys/keyrotation"
 	"github.com/binnacle-project/binnacle/manager/internal/keys/snapshot"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/datasources"
-	"github.com/binnacle-project/binnacle/manager/internal/observe/deploys"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/eventlog"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/live"
-	"github.com/binnacle-project/binnacle/manager/internal/observe/requests"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/alerts"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
 	"github.com/binnacle-project/binnacle/manager/internal/operators/auditlog"
 	"github.com/binnacle-project/binnacle/manager/internal/operators/login"
 	"github.com/binnacle-project/binnacle/manager/internal/operators/tokens"
@@ -35,15 +30,14 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/self/status"
 )
 
-// addCore adds the features that every caller of New gets. They need only Options. All others,
-// and any new one, are rows in manager/features.go.
+// addCore adds the features that every caller of New gets. They need only Options. AddStatus adds those
+// that show incidents. All others, and any new one, are rows in manager/features.go.
 func (a *API) addCore() {
 	record := eventsink.Sink{Events: a.Events, Log: a.Log}.Record
 	a.failures = &login.Failures{Record: record}
 	view := nodes.View{Senders: a.Senders, Registry: a.Registry, Keeper: a.Keeper, Rollout: a.Rollout, Metrics: a.Metrics, Activity: a.Activity, Lease: a.Lease}
 	group := managers.API{Group: a.Group, Registry: a.Registry, Name: a.Name}
-	firing := alerts.API{Firing: a.Firing, Notifier: a.Notifier, Silences: a.Silences}
-	incidents := incident.API{Incidents: a.Incidents, History: a.History, Marked: a.Silences.Marked}
+	a.view = view
 	a.catalog = &filters.Catalog{
 		Metrics: a.Telemetry, Configs: a.Rollout, Consumers: a.Consumers, Keys: a.Credentials, Services: a.Senders.Directory,
 		BackendNames: a.BackendNames,
@@ -54,27 +48,15 @@ func (a *API) addCore() {
 		Catalog: a.catalog, Services: view.Services, Names: a.BackendNames, Fleet: a.Senders.Fleet,
 	}
 	a.counts = counts
-	a.overview = overview.API{
-		View: view, Events: a.Events, Group: a.Group, Cluster: a.Cluster, Name: a.Name, Started: a.Started, Stopping: a.stopping,
-		Addresses: a.Addresses, Managers: group.Status, CutOffSince: a.cutOffSince, Alerts: firing.Current, Incidents: incidents.Current,
-		Troubles: a.troubles, Remotes: a.Remotes, Limits: a.Limits, Grafana: a.Grafana, Notice: a.Notice, LastMinute: counts.LastMinute,
-		SilencedUntil: a.Silences.SilencedUntil, SpentBudgets: a.Objectives.SpentBudgets, LatestDeploys: deploys.NewRecords(a.Events).Latest,
-		MarkCounts: a.MarkCounts,
-	}
 	a.Add(
 		status.API{Name: a.Name, Flags: a.Flags, Ready: a.Ready, Abandoned: a.Abandoned, WriteMetrics: a.WriteMetrics}.Feature(),
 		login.API{Access: a.Access, Store: a.Store, SSO: a.SSO, Failures: a.failures, Log: a.Log}.Feature(),
 		tokens.API{Access: a.Access, Tokens: a.Tokens, Record: record}.Feature(),
-		a.overview.Feature(),
 		nodes.API{View: view, Drop: a.Drop}.Feature(),
 		discovery.API{Registry: a.Registry, Rollout: a.Rollout}.Feature(),
 		license.API{Keeper: a.Keeper, Nodes: view, Traffic: a.Telemetry}.Feature(),
 		live.API{Activity: a.Activity, ServiceAt: a.BackendNames.NameOf}.Feature(),
 		counts.Feature(),
-		requests.API{
-			TraceStore: a.TraceStore, Declarations: a.Senders.Groups, Catalog: a.catalog, Fleet: a.Senders.Fleet, UserHeader: a.UserHeader,
-			Retention: a.TraceRetention, Traffic: counts.Read, Incidents: a.History,
-		}.Feature(),
 		datasources.API{Metrics: a.Metrics, TraceAPI: a.TraceAPI, TraceStore: a.TraceStore, Replication: a.Replication, HasLeftEmptyGroup: a.Senders.HasLeftEmptyGroup, Log: a.Log}.Feature(),
 		revisions.API{Rollout: a.Rollout, Registry: a.Registry, Activity: a.Activity}.Feature(),
 		previews.API{Rollout: a.Rollout}.Feature(),
@@ -83,8 +65,6 @@ func (a *API) addCore() {
 		eventlog.API{Events: a.Events, Services: a.Senders.Directory, Stopping: a.stopping}.Feature(),
 		auditlog.API{Audit: a.Audit, AuditLogs: a.AuditLogs, Managers: group.Status, Routes: a.Routes}.Feature(),
 		a.catalog.Feature(),
-		firing.Feature(),
-		incidents.Feature(),
 		group.Feature(),
 		keyrotation.API{ClusterKey: a.ClusterKey}.Feature(),
 		snapshot.API{Store: a.Store, Name: a.Name, EncryptedKeys: a.EncryptedKeys, Counts: a.BackupCounts, Downloaded: a.BackupDownloaded}.Feature(),

@@ -55,7 +55,7 @@ func (e *Evaluator) readClock(g *rules.Group) time.Time {
 	}
 	// The manager's own metrics are scraped before each evaluation, so their rules always have a sample.
 	if step.Abs() >= emptyingStep && g.Name() != alerting.ManagerGroup {
-		c.kept = e.byGroup[g.Name()]
+		c.kept = e.byGroup[g.Name()].Firing
 		c.keptUntil = read.Add(refillWithin + longestHold)
 	}
 	return wall

@@ -45,7 +45,7 @@ func TestAStepOfTheClockResolvesNothing(t *testing.T) {
 				}
 				hasSamples.Store(true)
 				w.own.Store("own 1\nwaiting 1")
-				e, _ := start(t, o)
+				e, _ := w.start(t, o)
 				w.want(t, 3*time.Minute, "own", "stored")
 
 				offset.Store(int64(step))

@@ -11,12 +11,9 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"maps"
 	"net/url"
-	"regexp"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -33,7 +30,7 @@ import (
 // out its "for" again. Prometheus has the same default.
 const outageTolerance = time.Hour
 
-// Options configure an Evaluator. All but RulesFile, PageURL, Now and Hold are required.
+// Options configure an Evaluator. All but RulesFile, PageURL and Now are required.
 type Options struct {
 	// RulesFile is a Prometheus rule file that replaces the built-in rules.
 	RulesFile string
@@ -59,11 +56,8 @@ type Options struct {
 	Appendable storage.Appendable
 	Queryable  storage.Queryable
 
-	// Notify gets all firing alerts after each evaluation. It must not block.
-	Notify func([]api.Alert)
-	// Hold is called before Notify for each rule that has no result. Until the given
-	// time, the absence of its alerts does not mean that they ended. It must not block.
-	Hold func(rule string, until time.Time)
+	// Evaluated is called when there are new Results. It must not block.
+	Evaluated func()
 
 	Log     *slog.Logger
 	Metrics *metrics.Set
@@ -77,16 +71,14 @@ type Evaluator struct {
 	cancel   context.CancelFunc // ends the queries under way
 	own      *ownMetrics
 	failures *metrics.Counter
-	groups   []*rules.Group // a copy, since manager is locked while it waits for evaluations to stop
-
-	// pending has the alerts that wait out their "for", by group. It is replaced, never changed.
-	pending atomic.Pointer[map[string][]api.Alert]
 
 	wake    chan struct{}
 	ownTurn sync.Mutex // held while the group that reads own is evaluated
 
-	mu      sync.Mutex             // guards what follows, and orders the calls of Notify
-	byGroup map[string][]api.Alert // the firing alerts
+	mu      sync.Mutex     // guards what follows
+	groups  []*rules.Group // a copy, since manager is locked while it waits for evaluations to stop
+	byGroup map[string]Results
+	results Results // of all groups
 	failing map[rules.Rule]bool
 	clocks  map[string]*groupClock
 }
@@ -116,18 +108,18 @@ func New(o Options) (*Evaluator, error) {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	e := &Evaluator{
-		opts: o, file: file, own: own, cancel: cancel, wake: make(chan struct{}, 1), byGroup: map[string][]api.Alert{}, failing: map[rules.Rule]bool{},
+		opts: o, file: file, own: own, cancel: cancel, wake: make(chan struct{}, 1), byGroup: map[string]Results{}, failing: map[rules.Rule]bool{},
 		clocks:   map[string]*groupClock{},
 		failures: o.Metrics.NewCounter("binnacle_alerts_evaluation_failures_total"),
 	}
-	e.pending.Store(&map[string][]api.Alert{})
+	e.results.Unchanged, e.results.Reworded = file.incidentRules()
 	e.manager = rules.NewManager(&rules.ManagerOptions{
 		Context: ctx, GroupLoader: file, QueryFunc: e.query, ExternalURL: page,
 		Appendable: o.Appendable, Queryable: o.Queryable, OutageTolerance: outageTolerance,
 		NotifyFunc: func(context.Context, string, ...*rules.Alert) {}, // publish reports whole groups
 		Logger:     slog.New(slog.DiscardHandler),                     // publish logs a failure once, not at each evaluation
 	})
-	o.Metrics.NewGauge("binnacle_alerts_firing", func() float64 { return float64(len(e.Firing())) })
+	o.Metrics.NewGauge("binnacle_alerts_firing", func() float64 { return float64(len(e.Results().Firing)) })
 	return e, nil
 }
 
@@ -136,21 +128,24 @@ func (e *Evaluator) Run(ctx context.Context) error {
 	if err := e.manager.Update(e.opts.Interval, []string{e.file.name}, labels.EmptyLabels(), e.opts.PageURL, e.evaluate); err != nil {
 		return fmt.Errorf("load %s: %w", e.file.name, err)
 	}
-	e.groups = e.manager.RuleGroups()
+	groups := e.manager.RuleGroups()
+	e.mu.Lock()
+	e.groups = groups
+	e.mu.Unlock()
 	context.AfterFunc(ctx, func() {
 		e.cancel()
 		e.manager.Stop()
 	})
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	if i := slices.IndexFunc(e.groups, func(g *rules.Group) bool { return g.Name() == alerting.ManagerGroup }); i >= 0 {
+	if i := slices.IndexFunc(groups, func(g *rules.Group) bool { return g.Name() == alerting.ManagerGroup }); i >= 0 {
 		wg.Go(func() {
 			for {
 				select {
 				case <-ctx.Done():
 					return
 				case <-e.wake:
-					e.evaluate(ctx, e.groups[i], time.Time{})
+					e.evaluate(ctx, groups[i], time.Time{})
 				}
 			}
 		})
@@ -171,39 +166,37 @@ func (e *Evaluator) Wake() {
 // Groups returns the rules with their state, for the Prometheus HTTP API.
 func (e *Evaluator) Groups() []*rules.Group { return e.manager.RuleGroups() }
 
-// copiesSummary matches a template that only repeats the label "summary" of a gauge.
-var copiesSummary = regexp.MustCompile(`^{{ with .* query }}{{ \. \| first \| label "summary" }}{{ else }}.*{{ end }}$`)
-
-// HasOwnSummary reports whether the rules with a name have other words than the gauge that they read.
-func (e *Evaluator) HasOwnSummary(name string) bool {
-	return slices.ContainsFunc(e.manager.AlertingRules(), func(r *rules.AlertingRule) bool {
-		return r.Name() == name && !copiesSummary.MatchString(r.Annotations().Get("summary"))
-	})
+// Results are those of the last evaluation of each group. They are shared and must not be changed.
+type Results struct {
+	// Firing has the most severe alert first. Pending has those whose condition holds, but not yet for long enough.
+	Firing, Pending []api.Alert
+	// Unsure has a time for each rule that has no result. Until then, the absence of its alerts is no end.
+	Unsure map[string]time.Time
+	// Unchanged names the rules for incidents, if all that the file has are as they are built in. Reworded names those
+	// with their own summary.
+	Unchanged, Reworded []string
 }
 
-// Firing returns the alerts that fire, the most severe first. Their maps are
-// shared and must not be changed.
-func (e *Evaluator) Firing() []api.Alert {
+// Results returns the present ones. A rule that fails after a restart loses its stored state, and waits out its
+// "for" again.
+func (e *Evaluator) Results() Results {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.firingLocked()
-}
-
-// Pending returns the alerts whose condition holds, but not yet for long enough. Options.Notify may call it.
-func (e *Evaluator) Pending() (all []api.Alert) {
-	for _, alerts := range *e.pending.Load() {
-		all = append(all, alerts...)
+	results := e.results
+	results.Unsure = map[string]time.Time{}
+	for _, g := range e.groups {
+		for _, rule := range g.Rules() {
+			until := time.Now().Add(3 * g.Interval())
+			isFailing, isEvaluated := e.failing[rule]
+			if isFailing {
+				until = until.Add(rule.(*rules.AlertingRule).HoldDuration()) // The file has no other kind.
+			}
+			if (isFailing || !isEvaluated) && until.After(results.Unsure[rule.Name()]) {
+				results.Unsure[rule.Name()] = until
+			}
+		}
 	}
-	return all
-}
-
-func (e *Evaluator) firingLocked() []api.Alert {
-	all := []api.Alert{}
-	for _, alerts := range e.byGroup {
-		all = append(all, alerts...)
-	}
-	slices.SortFunc(all, alerting.Compare)
-	return all
+	return results
 }
 
 // readsOwn marks the context of the group that reads the manager's own metrics.
@@ -263,28 +256,12 @@ func (e *Evaluator) publish(g *rules.Group) {
 			}
 		}
 	}
-	firing = e.clocks[g.Name()].withKept(firing)
-	e.byGroup[g.Name()] = firing
-	allPending := maps.Clone(*e.pending.Load())
-	allPending[g.Name()] = pending
-	e.pending.Store(&allPending)
-	if e.opts.Hold != nil {
-		e.holdLocked(time.Now())
+	e.byGroup[g.Name()] = Results{Firing: e.clocks[g.Name()].withKept(firing), Pending: pending}
+	e.results.Firing, e.results.Pending = nil, nil
+	for _, own := range e.byGroup {
+		e.results.Firing = append(e.results.Firing, own.Firing...)
+		e.results.Pending = append(e.results.Pending, own.Pending...)
 	}
-	e.opts.Notify(e.firingLocked())
-}
-
-// holdLocked reports the rules that fail or have not been evaluated yet. A rule that
-// fails after a restart loses its stored state, and waits out its "for" again.
-func (e *Evaluator) holdLocked(now time.Time) {
-	for _, g := range e.groups {
-		until := now.Add(3 * g.Interval())
-		for _, rule := range g.AlertingRules() {
-			if failing, evaluated := e.failing[rule]; failing {
-				e.opts.Hold(rule.Name(), until.Add(rule.HoldDuration()))
-			} else if !evaluated {
-				e.opts.Hold(rule.Name(), until)
-			}
-		}
-	}
+	slices.SortFunc(e.results.Firing, alerting.Compare)
+	e.opts.Evaluated()
 }

@@ -20,15 +20,15 @@ import (
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/util/teststorage"
 
-	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
-// world is what the rules see, and the last alerts they reported.
+// world is what the rules see.
 type world struct {
-	own    atomic.Value // string
-	firing atomic.Value // []api.Alert
+	own   atomic.Value // string
+	rules atomic.Pointer[Evaluator]
 }
 
 // options have a store that answers no query.
@@ -39,7 +39,7 @@ func (w *world) options(t *testing.T) Options {
 		Interval: 15 * time.Second, OwnLabels: labels.FromStrings("job", "binnacle-manager", "instance", "m1"),
 		WriteOwn:   func(out io.Writer) { fmt.Fprintln(out, w.own.Load()) },
 		Query:      func(context.Context, string, time.Time) (promql.Vector, error) { return nil, errors.New("away") },
-		Appendable: store, Queryable: store, Notify: func(a []api.Alert) { w.firing.Store(a) },
+		Appendable: store, Queryable: store, Evaluated: func() {},
 	}
 }
 
@@ -47,7 +47,7 @@ func (w *world) want(t *testing.T, after time.Duration, want ...string) {
 	t.Helper()
 	testkit.Step(after)
 	var got []string
-	for _, a := range w.firing.Load().([]api.Alert) {
+	for _, a := range w.rules.Load().Results().Firing {
 		got = append(got, a.Summary())
 	}
 	if !slices.Equal(got, want) {
@@ -55,13 +55,14 @@ func (w *world) want(t *testing.T, after time.Duration, want ...string) {
 	}
 }
 
-func start(t *testing.T, o Options) (e *Evaluator, stop func()) {
+func (w *world) start(t *testing.T, o Options) (e *Evaluator, stop func()) {
 	t.Helper()
 	o.Log, o.Metrics = testkit.Log(t), metrics.NewSet()
 	e, err := New(o)
 	if err != nil {
 		t.Fatal(err)
 	}
+	w.rules.Store(e)
 	ctx, cancel := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
 	wg.Go(func() {
@@ -77,7 +78,7 @@ func start(t *testing.T, o Options) (e *Evaluator, stop func()) {
 func TestOwnMetricsNeedNoStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var w world
-		e, stop := start(t, w.options(t))
+		e, stop := w.start(t, w.options(t))
 		const nodes = "not a sample\nunused 1\nbinnacle_nodes{state=\"down\"} 1\nbinnacle_backups_failed_total "
 		w.own.Store(nodes + "0\nbinnacle_metrics_read_only 1\n" + `binnacle_node_down{group="edge",node="gw-2"} 1`)
 		w.want(t, 15*time.Second, "Node gw-2 of edge is down")
@@ -95,16 +96,16 @@ func TestOwnMetricsNeedNoStore(t *testing.T) {
 func TestWakeSendsAnIncidentAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var w world
-		e, _ := start(t, w.options(t))
+		e, _ := w.start(t, w.options(t))
 		w.want(t, time.Minute)
 		const gauge = `binnacle_incident{incident="failing/backend/a\"b:80",group="edge",severity="critical",summary="%s"} 1`
 		w.own.Store(fmt.Sprintf(gauge, "Some requests to GET /{{ id }} have failed."))
 		e.Wake()
 		w.want(t, 0, "Some requests to GET /{{ id }} have failed.")
-		first := e.Firing()[0]
+		first := e.Results().Firing[0]
 		w.own.Store(fmt.Sprintf(gauge, "All requests have failed."))
 		w.want(t, 30*time.Second, "All requests have failed.")
-		if got := e.Firing()[0]; !got.Since.Equal(first.Since) {
+		if got := e.Results().Firing[0]; !got.Since.Equal(first.Since) {
 			t.Errorf("a new sentence made a new alert: got %+v; want %+v", got, first)
 		}
 	})
@@ -130,7 +131,7 @@ func TestAlertOutlivesOutageAndRestart(t *testing.T) {
 			}
 			return promql.Vector{{F: 1}}, nil
 		}
-		e, stop := start(t, o)
+		e, stop := w.start(t, o)
 		w.want(t, 10*time.Minute)
 		w.want(t, time.Minute, "Slow")
 		away.Store(true)
@@ -140,7 +141,7 @@ func TestAlertOutlivesOutageAndRestart(t *testing.T) {
 		}
 		stop()
 		away.Store(false)
-		start(t, o)
+		w.start(t, o)
 		w.want(t, 3*o.Interval, "Slow")
 	})
 }
@@ -156,10 +157,10 @@ func TestOnlyBuiltInRulesAreRedundant(t *testing.T) {
 			o := w.options(t)
 			o.RulesFile = writeRules(t, strings.ReplaceAll(string(builtIn), old, changed))
 			o.Query = func(context.Context, string, time.Time) (promql.Vector, error) { return promql.Vector{{F: 1}}, nil }
-			e, _ := start(t, o)
+			e, _ := w.start(t, o)
 			testkit.Step(6 * time.Minute)
 			var got []string
-			for _, a := range e.Firing() {
+			for _, a := range e.Results().Firing {
 				if a.Redundant {
 					got = append(got, a.Name())
 				}
@@ -172,6 +173,33 @@ func TestOnlyBuiltInRulesAreRedundant(t *testing.T) {
 	f("a copy", "", "", "BinnacleBackendErrors", "BinnacleFleetErrors", "BinnacleGroupBackendErrors", "BinnacleBackendHostEjected")
 	f("another threshold", "> 0.05", "> 0.02", "BinnacleBackendErrors", "BinnacleGroupBackendErrors", "BinnacleBackendHostEjected")
 	f("no rule for incidents", "alert: BinnacleIncident", "alert: Other")
+}
+
+func TestOnlyAnExactCopyOfTheRulesForIncidentsIsUnchanged(t *testing.T) {
+	builtIn, err := alerting.PrometheusFile()
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := func(old, changed, want string) {
+		t.Helper()
+		file, err := readRules(writeRules(t, strings.Replace(string(builtIn), old, changed, 1)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(file.incidentRules()); got != want {
+			t.Errorf("with %q: got the unchanged and the reworded rules %s; want %s", changed, got, want)
+		}
+	}
+	const critical = "alert: BinnacleIncident\n"
+	f("", "", "[BinnacleIncident BinnacleIncidentWarning] []")
+	f("> 0.05", "> 0.02", "[BinnacleIncident BinnacleIncidentWarning] []")
+	f("alert: BinnacleIncidentWarning", "alert: Ours", "[BinnacleIncident] []")
+	f(critical, critical+"        for: 2m\n", "[] []")
+	f(critical, critical+"        keep_firing_for: 2m\n", "[] []")
+	f(`binnacle_incident{severity="warning"}`, `binnacle_incident{severity="warning",group="shop"}`, "[] []")
+	f("name: binnacle-manager\n", "name: binnacle-manager\n    interval: 1m\n", "[] []")
+	f("name: binnacle-manager\n", "name: binnacle-manager\n    labels: {team: shop}\n", "[] []")
+	f(`{{ with printf "binnacle_incident{`, `Ours: {{ with printf "binnacle_incident{`, "[] [BinnacleIncident]")
 }
 
 func TestBadRuleFiles(t *testing.T) {
@@ -201,15 +229,16 @@ func TestFailingRuleIsHeldUntilItFires(t *testing.T) {
 			}
 			return promql.Vector{{F: 1}}, nil
 		}
-		held := map[string]time.Time{}
-		o.Hold = func(rule string, until time.Time) { held[rule] = until }
-		o.Notify = func(firing []api.Alert) {
-			w.firing.Store(firing)
-			if len(firing) == 0 && !time.Now().Before(held["Slow"]) {
-				t.Error("the alert neither fires nor is held")
+		e, _ := w.start(t, o)
+		synctest.Wait()
+		var held time.Time
+		for results := e.Results(); results.Firing == nil; results = e.Results() {
+			held = timerange.Later(held, results.Unsure["Slow"])
+			if !time.Now().Before(held) {
+				t.Fatal("the alert neither fires nor is held")
 			}
+			testkit.Step(o.Interval)
 		}
-		start(t, o)
-		w.want(t, 16*time.Minute, "Slow")
+		w.want(t, 0, "Slow")
 	})
 }

@@ -33,7 +33,7 @@ groups:
 			t.Fatal(err)
 		}
 		o.Query = rules.EngineQueryFunc(promql.NewEngine(promql.EngineOpts{MaxSamples: 10, Timeout: time.Minute}), o.Queryable)
-		start(t, o)
+		w.start(t, o)
 		const remedy = " has more than 1,000,000 steps: choose a longer step or a shorter range"
 		w.want(t, time.Minute, "The others go on",
 			"The alert rule Typo{{ is not evaluated, because the query with the subquery [30d:1ms]"+remedy,

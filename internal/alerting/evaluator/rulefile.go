@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -141,6 +143,32 @@ func (f *ruleFile) redundant(rule *rules.AlertingRule) bool {
 		}
 	}
 	return false
+}
+
+// copiesSummary matches a template that only repeats the label "summary" of a gauge.
+var copiesSummary = regexp.MustCompile(`^{{ with .* query }}{{ \. \| first \| label "summary" }}{{ else }}.*{{ end }}$`)
+
+// incidentRules returns Results.Unchanged and Results.Reworded.
+func (f *ruleFile) incidentRules() (unchanged, reworded []string) {
+	var isChanged bool
+	for _, g := range f.groups.Groups {
+		isPlainGroup := reflect.DeepEqual(g, rulefmt.RuleGroup{Name: alerting.ManagerGroup, Rules: g.Rules})
+		for _, r := range g.Rules {
+			if !alerting.IsIncidentRule(r.Alert) {
+				continue
+			}
+			isAtOnce := r.For == 0 && r.KeepFiringFor == 0
+			isChanged = isChanged || !isPlainGroup || !isAtOnce || !alerting.IsBuiltInAs(r.Alert, r.Expr, r.Labels, r.Annotations)
+			unchanged = append(unchanged, r.Alert)
+			if !copiesSummary.MatchString(r.Annotations["summary"]) {
+				reworded = append(reworded, r.Alert)
+			}
+		}
+	}
+	if isChanged { // At an escalation, the warning must last until the other rule fires.
+		return nil, reworded
+	}
+	return unchanged, nil
 }
 
 func (f *ruleFile) Load(string, bool, model.ValidationScheme) (*rulefmt.RuleGroups, []error) {

@@ -77,7 +77,7 @@ func (m message) lineOf(n notice) chatLine {
 	severity, sentence := n.says()
 	state, text := string(severity), m.layOut(n, sentence)
 	since := n.Since.UTC().Format(moment)
-	hasTimes := alerting.IncidentOf(n.Alert) != "" || n.hasAccount // Its alert lags behind those of its sentence.
+	hasTimes := alerting.IncidentOf(n.Alert) != "" || n.isRetold // Its alert lags behind those of its sentence.
 	switch p := n.untold(); {
 	case n.isEnd():
 		state, text.figures = stateResolved, n.outcome()

@@ -2,6 +2,7 @@ package notify
 
 import (
 	"cmp"
+	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -24,10 +25,10 @@ type entry struct {
 	endpointCount int
 	// located has those of its episodes that last and have an origin.
 	located []api.IncidentEpisode
-	// returnedGroups has the episodes of the silent groups that have returned before the others, the first one first.
-	returnedGroups []api.IncidentEpisode
-	// companions are those of its story, while a chat has had no message.
-	companions []binnacle.Group
+	// These are from its notification. companions is set only while a chat has had no message.
+	returnedGroups        []alerting.Return
+	concerned, companions []binnacle.Group
+	awaitsID, isRetold    bool
 	// episodes counts those of its incident, and announced those that have been announced.
 	episodes, announced int
 	// sentence is that of its incident at present, and lasting that of its latest episode that lasts.
@@ -36,8 +37,6 @@ type entry struct {
 	keepsState bool
 	// hasPages is set if the receiver is PagerDuty.
 	hasPages bool
-	// hasAccount says that its sentence is that of Options.Review.
-	hasAccount bool
 	told
 	// Failed is when the receiver first failed while a message of the conversation was due. Any delivery clears it.
 	Failed time.Time `json:"failed,omitzero"`
@@ -52,7 +51,7 @@ type entry struct {
 	queued time.Time
 	// muted is set while a silence or the receiver's filter excludes it.
 	muted bool
-	// isCovered is set if it is muted only because of its story.
+	// isCovered is set if it is muted only because another conversation stands for it.
 	isCovered bool
 	// sparedUntil is when the filter that has muted it was replaced, or zero.
 	sparedUntil time.Time
@@ -136,6 +135,26 @@ func (e entry) over() bool { return !e.Incident.Until.IsZero() }
 
 func (e entry) isAllClear(now time.Time) bool { return !e.allClear.IsZero() && !now.Before(e.allClear) }
 
+// isAdvice reports whether an alert only says what a team could do better. That is told once.
+func (e entry) isAdvice() bool {
+	return e.canWait() || (e.Name() == alerting.FleetErrorsRule && e.Redundant && e.Severity() == api.Warning)
+}
+
+// canWait reports whether an alert is about a budget that burns slowly, or about something that expires in days.
+// That can wait for office hours.
+func (e entry) canWait() bool {
+	kind := e.Labels["trouble"]
+	return alerting.IsTroubleRule(e.Name()) && (kind == alerting.SlowBurnTrouble || strings.HasPrefix(kind, alerting.ExpiryPrefix))
+}
+
+// hasEased reports whether a trouble that people know as critical has only a milder alert left. Its conversation
+// then ends, and that of the milder alert follows. An incident tells of a recovery by itself, and a receiver that
+// still fails is no news.
+func (e entry) hasEased(a api.Alert) bool {
+	wasCritical := e.open() && e.Worst == api.Critical && e.Severity() == api.Critical
+	return wasCritical && a.Severity() != api.Critical && alerting.IncidentOf(a) == "" && alerting.ReceiverOf(a) == ""
+}
+
 // returnPages reports whether an outage has returned after its all-clear, and should wake somebody now. The person
 // may have acknowledged it only in PagerDuty, so this does not ask for an acknowledgement.
 func (e entry) returnPages(now time.Time) bool {
@@ -202,7 +221,7 @@ func (e entry) next(format string, repeat time.Duration, now time.Time) step {
 		return stepGroupEnd
 	case isChat(format) && e.over() && e.isAllClear(now):
 		return stepEnd
-	case forPeople(format) && e.isHeld() && e.over() && !e.hasAccount && now.Sub(e.Incident.Until) < alerting.ReopenWithin:
+	case forPeople(format) && e.isHeld() && e.over() && !e.isRetold && now.Sub(e.Incident.Until) < alerting.ReopenWithin:
 		return "" // a restart has ended its alert early
 	case e.resolved():
 		return stepEnd

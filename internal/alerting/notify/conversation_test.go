@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -20,6 +21,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit/pagerduty"
+	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 )
 
 // A trio is three managers with one control state, which tell PagerDuty of one incident.
@@ -28,7 +30,7 @@ type trio struct {
 	pager    pagerduty.Service
 	seen     int
 	store    *state.Store
-	managers []*Notifier
+	managers []*feed
 	leader   atomic.Int32 // -1 is nobody
 	incident atomic.Pointer[api.Incident]
 	earlier  atomic.Pointer[api.Incident]
@@ -53,24 +55,37 @@ func withTrio(t *testing.T, s Settings, test func(*trio)) {
 		for i := range int32(3) {
 			n, _ := start(t, Options{
 				Settings: s, Dir: t.TempDir(), Transport: g, Store: g.store, Labels: map[string]string{"cluster": "prod"},
-				Leads:    func() bool { return g.leader.Load() == i },
-				Story:    g.story,
-				Silenced: func(_ api.Alert, _ api.Incident, at time.Time) bool { return at.Before(*g.quiet.Load()) },
+				Leads: func() bool { return g.leader.Load() == i },
 			})
+			n.tell(g.story)
 			g.managers = append(g.managers, n)
 		}
+		go func() {
+			for sleep.For(t.Context(), 2*time.Second) == nil {
+				g.refresh()
+			}
+		}()
 		test(g)
 	})
 }
 
-func (g *trio) story(a api.Alert, id string, _ func(binnacle.Group) bool) alerting.Story {
+func (g *trio) story(a api.Alert, id string) alerting.Notification {
+	n := about(*g.incident.Load())
 	switch earlier := g.earlier.Load(); {
 	case !alerting.IsIncidentRule(a.Name()):
-		return alerting.Story{IsCovered: a.Redundant}
+		n = new(alerting.Notification)
 	case earlier != nil && earlier.ID == id:
-		return alerting.Story{Incident: *earlier}
+		n = about(*earlier)
 	}
-	return alerting.Story{Incident: *g.incident.Load()}
+	n.AwaitsID = n.Incident.ID == ""
+	n.IsSilenced = cmp.Or(n.Incident.Until, time.Now()).Before(*g.quiet.Load())
+	return *n
+}
+
+func (g *trio) refresh() {
+	for _, n := range g.managers {
+		n.refresh()
+	}
 }
 
 func incidentAlert(rule, severity string) api.Alert {
@@ -89,6 +104,7 @@ func (g *trio) change(f func(*api.Incident)) {
 	in := *g.incident.Load()
 	f(&in)
 	g.incident.Store(&in)
+	g.refresh()
 }
 
 func ends(in *api.Incident) { in.Until = time.Now() }
@@ -304,7 +320,7 @@ func TestEscalationByAnEpisodePagesOnce(t *testing.T) {
 
 func TestPeopleHearTheCauseOfAnAlert(t *testing.T) {
 	e := entry{Alert: critical}
-	e.take(alerting.Story{Incident: api.Incident{Kind: api.IncidentAlert, Cause: "the canary fails"}})
+	e.take(about(api.Incident{Kind: api.IncidentAlert, Cause: "the canary fails"}))
 	if _, got := (notice{e, stepStart}).says(); got != critical.Summary()+": the canary fails" {
 		t.Errorf("got %q; want the summary and the cause", got)
 	}
@@ -312,11 +328,11 @@ func TestPeopleHearTheCauseOfAnAlert(t *testing.T) {
 
 func TestChatHearsOfRecoveries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := entry{Alert: critical}
+		e := entry{Alert: critical, Incident: api.Incident{ID: "1"}}
 		f := func(change func(*api.Incident), after time.Duration, want string) {
 			t.Helper()
 			change(&e.Incident)
-			e.take(alerting.Story{Incident: e.Incident})
+			e.take(about(e.Incident))
 			time.Sleep(after)
 			var got string
 			if n := (notice{e, e.next(formatSlack, 0, time.Now())}); n.step != "" {

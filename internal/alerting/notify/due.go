@@ -76,9 +76,7 @@ func (r *receiver) waiting() (n int) {
 func (r *receiver) due() (due []notice, soon bool) {
 	ro := r.opts.role() // first, since a manager that leads has all that its predecessor stored
 	v := r.merged()
-	for _, e := range v.entries {
-		r.lookUp(e)
-	}
+	maps.DeleteFunc(v.entries, func(_ string, e *entry) bool { return !r.lookUp(e, v.list) })
 	now := time.Now()
 	if !ro.leads {
 		r.followed = now
@@ -103,7 +101,7 @@ func (r *receiver) due() (due []notice, soon bool) {
 			e.abandon()
 			continue
 		}
-		e.hasAccount = found.hasAccount
+		e.isRetold = found.isRetold
 		e.allClear = found.allClear
 		e.returnedGroups = found.returnedGroups
 		next := e.next(r.target.format, r.opts.Repeat, now)
@@ -120,7 +118,7 @@ func (r *receiver) due() (due []notice, soon bool) {
 			}
 		case takesOver && (next == stepEnd || e.Closed):
 		case next == stepStart && (ro.leads || ro.cutOff.IsZero() && alerting.IncidentOf(e.Alert) != "") &&
-			r.opts.Story != nil && !e.Redundant && e.Incident.ID == "" && now.Sub(e.queued) < idWithin:
+			found.awaitsID && e.Incident.ID == "" && now.Sub(e.queued) < idWithin:
 			soon = true
 		case next == stepGroupEnd:
 			found.returnedGroups = found.untoldReturns(now)
@@ -142,84 +140,54 @@ func (r *receiver) due() (due []notice, soon bool) {
 	return due, soon
 }
 
-// lookUp adds to the copy of an entry what the history and the silences say of it.
-func (r *receiver) lookUp(e *entry) {
+// urgency orders the notices for people. A phone shows only the first line of a message.
+func (n notice) urgency() int {
+	const ended, recovered, known, news = 0, 1, 2, 3
+
+	severity, _ := n.says()
+	switch n.step {
+	case stepEnd, stepGroupEnd:
+		return ended
+	case stepRecovery:
+		return recovered
+	case stepRepeat, stepOrigin, stepAcknowledge:
+		return known
+	}
+	return news + slices.Index([]api.Severity{api.Info, api.Warning, api.Critical}, severity)
+}
+
+// lookUp adds to the copy of an entry what its notification says. It reports false if there is none yet.
+func (r *receiver) lookUp(e *entry, l *list) bool {
 	e.keepsState = !isChat(r.target.format)
 	e.hasPages = r.target.format == formatPagerDuty
 	voice := r.opts.voice()
 	e.mark = voice.Mark
-	a := r.asRaised(e.Alert) // Its labels are its key.
-	whole := r.storyOf(a, e)
-	if e.open() && alerting.IncidentOf(a) != "" && e.Incident.ID != "" && whole.ID != e.Incident.ID && r.opts.Story != nil {
-		ended := *e
-		ended.Ended, ended.isReplaced = time.Now(), true
-		if !e.resolved() { // The alert that fires is of the other incident, and is owed from now on.
-			ended.Next = new(e.Alert)
-		}
-		if told := r.storyOf(a, &ended); !told.Until.IsZero() && whole.Since.After(told.Until) {
-			*e, whole = ended, told
-		}
+	n := r.notificationOf(e, l)
+	if n == nil {
+		return false
 	}
-	if whole.Kind != "" || whole.ID != "" {
-		e.take(whole)
-	}
-	if whole.IsShared {
-		r.takeShared(e, whole.Incident)
-	}
+	e.take(n)
 	if isChat(r.target.format) && e.Sent.IsZero() {
-		e.companions = whole.Companions
+		e.companions = n.Companions
 	}
-	if forPeople(r.target.format) {
-		account, _ := r.review(a, e.open())
-		e.takeAccount(account)
-	}
-	// An entry is stored, and so lacks the long parts of its incident.
-	in := e.Incident
-	in.Key = whole.Key
-	in.Endpoints = whole.Endpoints
-	in.EndpointCount = whole.EndpointCount
-	in.Episodes = whole.Episodes
-	e.muted = !e.open() && !r.selects(e.Alert, in)
-	if r.choices.Load().isRemoved || (r.target.format == formatPagerDuty && e.canWait()) {
-		e.muted = true
-	}
-	now := time.Now()
-	lastSeen := cmp.Or(e.Incident.Until, e.Ended, whole.CalmSince, now)
 	// The alert of an incident outlasts it. A receiver must not be woken for harm from before its time.
-	isOfEarlierTime := lastSeen.Before(r.added) || lastSeen.Before(e.sparedUntil) || lastSeen.Before(voice.Since)
-	if !e.open() && !lastSeen.Equal(now) && isOfEarlierTime {
-		e.muted = true
-	}
-	if silenced := r.opts.Silenced; silenced != nil {
-		// Harm that was last seen during a silence is not announced after it.
-		e.muted = e.muted || silenced(a, in, now) || silenced(a, in, lastSeen)
-	}
-	e.isCovered = forPeople(r.target.format) && !e.open() && whole.IsCovered && !e.muted
+	lastSeen := cmp.Or(e.Incident.Until, e.Ended, n.CalmSince)
+	isOfEarlierTime := !lastSeen.IsZero() && (lastSeen.Before(r.added) || lastSeen.Before(e.sparedUntil) || lastSeen.Before(voice.Since))
+	isUnwanted := !e.open() && (isOfEarlierTime || !r.selects(e))
+	e.muted = n.IsSilenced || isUnwanted || r.choices.Load().isRemoved || (e.hasPages && e.canWait())
+	e.isCovered = n.IsCovered && !e.open() && !e.muted
 	e.muted = e.muted || e.isCovered
+	return true
 }
 
-// storyOf returns what a receiver learns of the alert of an entry. A program gets an alert for each group of an
-// incident, and people get the groups that their filter admits.
-func (r *receiver) storyOf(a api.Alert, e *entry) alerting.Story {
-	if r.opts.Story == nil {
-		return alerting.Story{IsCovered: a.Redundant}
+// take copies from a notification what messages need. An entry keeps its facts if that has none.
+func (e *entry) take(n *alerting.Notification) {
+	e.concerned, e.awaitsID = n.Groups, n.AwaitsID
+	in := n.Incident
+	if in.Kind == "" && in.ID == "" {
+		return
 	}
-	var id string
-	if e.resolved() || e.isHeld() {
-		id = e.Incident.ID
-	}
-	return r.opts.Story(a, id, func(g binnacle.Group) bool {
-		if forPeople(r.target.format) {
-			return r.filter().hasGroup(g)
-		}
-		return g == groupOf(a)
-	})
-}
-
-// take copies from a story what messages and silences need.
-func (e *entry) take(s alerting.Story) {
-	in := s.Incident
-	if in.Kind == api.IncidentAlert || in.Kind == api.IncidentOther { // the alert has its own times
+	if (in.Kind == api.IncidentAlert || in.Kind == api.IncidentOther) && !n.IsRetold { // the alert has its own times
 		in.Since, in.Until = time.Time{}, time.Time{}
 	}
 	e.Incident = api.Incident{
@@ -228,17 +196,20 @@ func (e *entry) take(s alerting.Story) {
 		Estimated: in.Estimated, ReportedUsers: in.ReportedUsers, Relapsed: in.Relapsed, CriticalBecause: in.CriticalBecause,
 		Counts: in.Counts, AtLeast: in.AtLeast, Marked: in.Marked,
 	}
+	e.allClear = n.AllClear
+	e.sentence = in.Sentence(utcClock)
+	if n.IsRetold {
+		e.isRetold = true
+		e.annotate("summary", e.sentence)
+		e.annotate("description", "")
+		return
+	}
 	if in.Kind == api.IncidentAlert {
 		e.Incident.Cause = in.Cause
 	}
 	e.outage, e.located = alerting.OutageOf(&in), nil
-	_, e.allClear = alerting.AllClearOf(&in)
-	if s.IsHeld {
-		e.allClear = time.Time{}
-	}
 	e.endpoints, e.endpointCount = in.Endpoints, in.EndpointCount
-	e.returnedGroups = nil
-	e.sentence = in.Sentence(utcClock)
+	e.returnedGroups = n.Returns
 	for _, p := range in.Episodes {
 		if p.Until.IsZero() {
 			e.lasting = p.Sentence(utcClock)
@@ -248,10 +219,14 @@ func (e *entry) take(s alerting.Story) {
 		}
 	}
 	e.takeNews(in)
-	// The alert has the sentence of the last evaluation, with older figures and perhaps the wrong tense.
-	isStale := e.over() || e.Closed || e.hasPages || e.muted || s.IsShared
-	if len(in.Summary) > 0 && (e.over() || alerting.IncidentOf(e.Alert) != "") && (isStale || !s.HasOwnSummary) {
+	// A rule's own summary is that of its last evaluation, with older figures and perhaps the wrong tense.
+	isStale := e.over() || e.Closed || e.hasPages || e.muted || n.IsShared
+	if len(in.Summary) > 0 && (e.over() || alerting.IncidentOf(e.Alert) != "") && (isStale || !n.HasOwnSummary) {
 		e.annotate("summary", e.sentence)
+	}
+	if n.IsShared && n.Readers == alerting.People && len(in.Groups) > 1 { // Each alert has only one of its groups.
+		e.Labels = maps.Clone(e.Labels)
+		delete(e.Labels, binnacle.LabelGroup)
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -83,13 +82,11 @@ func TestAServerWithoutAUsableLoginIsNamed(t *testing.T) {
 func TestIncidentIsOneThread(t *testing.T) {
 	o, server := mailOptions(t, schemeSTARTTLS)
 	store := statetest.Memory(t)
-	var incident atomic.Pointer[api.Incident]
 	o.Store = store
-	o.Story = storyOf(func(api.Alert) api.Incident { return *incident.Load() })
 	n, stop := start(t, o)
 	next := func(a api.Alert, in api.Incident, state string) mailserver.Mail {
 		t.Helper()
-		incident.Store(&in)
+		n.tell(storyOf(func(api.Alert) api.Incident { return in }))
 		n.Update([]api.Alert{a})
 		m := testkit.Receive(t, server.Mails)
 		if !strings.HasPrefix(m.Body, state) {
@@ -127,8 +124,8 @@ func TestMailPassesWhatIsHeldBack(t *testing.T) {
 	o, server := mailOptions(t, schemeTLS)
 	o.Email.To = []string{mailserver.Rejected + "@example.com, shop@example.com", "ops@example.com"}
 	o.Groups = []string{"email-2=shop"}
-	o.Silenced = func(a api.Alert, _ api.Incident, _ time.Time) bool { return a.Labels["node"] == "a" }
 	n, _ := start(t, o)
+	n.tell(silencing("a"))
 	n.Update(down("a", mailserver.Rejected, "z"))
 	m := testkit.Receive(t, server.Mails)
 	if m.Header.Get("To") != "<ops@example.com>" || m.Subject != "[Binnacle prod] z is down" {

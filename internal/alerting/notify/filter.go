@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/alerting"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	namefilter "github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 )
 
 // Names limit a receiver to some services and environments. An alert must fit both.
@@ -21,6 +23,14 @@ type Names struct {
 
 func (n Names) narrows() bool { return n.Services.Narrows() || n.Environments.Narrows() }
 
+// choice reads the names as those of a query are read.
+func (n Names) choice() services.Choice {
+	return services.ChoiceOf(url.Values{
+		namefilter.Service: n.Services.Only, namefilter.Not + namefilter.Service: n.Services.Not,
+		namefilter.Environment: n.Environments.Only, namefilter.Not + namefilter.Environment: n.Environments.Not,
+	})
+}
+
 // exclusion marks a name that a receiver is spared.
 const exclusion = "!"
 
@@ -29,33 +39,61 @@ type filter struct {
 	severity api.Severity
 	groups   []string
 	names    Names
-	// admitsAlert and leftOut are Options.Admits and Options.LeftOut. They are set only if names narrows.
-	admitsAlert func(Names, api.Alert, api.Incident) bool
-	leftOut     func(Names) []binnacle.Group
+	// services is Options.Services. Without it, names admit all.
+	services func() services.Directory
 }
 
-// admits reports whether a receiver gets an alert. in is its incident, or zero.
-func (f filter) admits(a api.Alert, in api.Incident) bool {
-	concerned := func(g string) bool {
-		return g == a.Labels[binnacle.LabelGroup] || slices.Contains(in.Groups, binnacle.Group(g))
+func (f filter) hasNames() bool { return f.names.narrows() && f.services != nil }
+
+// admits reports whether a receiver gets an alert.
+func (f filter) admits(e *entry) bool {
+	isConcerned := func(g string) bool {
+		return g == e.Labels[binnacle.LabelGroup] || slices.Contains(e.Incident.Groups, binnacle.Group(g))
 	}
-	if alerting.Worse(f.severity, a.Severity()) || (f.groups != nil && !slices.ContainsFunc(f.groups, concerned)) {
+	if alerting.Worse(f.severity, e.Severity()) || (f.groups != nil && !slices.ContainsFunc(f.groups, isConcerned)) {
 		return false
 	}
-	return f.admitsAlert == nil || f.admitsAlert(f.names, a, in)
+	if !f.hasNames() {
+		return true
+	}
+	if len(e.concerned) > 0 {
+		return namefilter.Groups{Not: f.groupsLeftOut()}.HasAny(e.concerned)
+	}
+	isOwnRule := !alerting.IsBuiltIn(e.Name())
+	service, hasService := e.Labels[namefilter.Service]
+	environment, hasEnvironment := e.Labels[namefilter.Environment]
+	hasService = hasService && isOwnRule && f.names.Services.Narrows()
+	hasEnvironment = hasEnvironment && isOwnRule && f.names.Environments.Narrows()
+	if !hasService && !hasEnvironment { // It is a problem of the manager, or could be of any service.
+		return e.Severity() == api.Critical
+	}
+	return (!hasService || f.names.Services.Has(service)) && (!hasEnvironment || f.names.Environments.Has(environment))
 }
 
-func (f filter) hasGroup(g binnacle.Group) bool {
-	isListed := f.groups == nil || slices.Contains(f.groups, string(g))
-	return isListed && !slices.Contains(f.groupsLeftOut(), g)
+func (f filter) hasGroup(g binnacle.Group) bool { return f.groupSet().Has(g) }
+
+func (f filter) groupSet() namefilter.Groups {
+	set := namefilter.Groups{Not: f.groupsLeftOut()}
+	for _, g := range f.groups {
+		set.Only = append(set.Only, binnacle.Group(g))
+	}
+	return set
 }
 
-// groupsLeftOut returns the known groups that the names of a filter do not select.
-func (f filter) groupsLeftOut() []binnacle.Group {
-	if f.leftOut == nil {
+// groupsLeftOut returns the known groups that the names of a filter do not select. In doubt a receiver gets an alert:
+// also that of a group which holds other services too, or whose service is not known.
+func (f filter) groupsLeftOut() (groups []binnacle.Group) {
+	if !f.hasNames() {
 		return nil
 	}
-	return f.leftOut(f.names)
+	d := f.services()
+	selected := d.Select(f.names.choice()).Groups
+	for _, m := range d {
+		if !slices.Contains(selected, m.Group) && !slices.Contains(groups, m.Group) {
+			groups = append(groups, m.Group)
+		}
+	}
+	return groups
 }
 
 // groupsText returns groups with commas between them, and a hyphen for the one without a name.

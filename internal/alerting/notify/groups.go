@@ -1,7 +1,6 @@
 package notify
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -18,24 +17,11 @@ const companionsWithin = 9 * time.Second
 
 func groupOf(a api.Alert) binnacle.Group { return binnacle.Group(a.Labels[binnacle.LabelGroup]) }
 
-// takeShared follows take for an incident of several groups. Its alerts each have only one of them.
-func (r *receiver) takeShared(e *entry, in api.Incident) {
-	if forPeople(r.target.format) && len(in.Groups) > 1 {
-		e.Labels = maps.Clone(e.Labels)
-		delete(e.Labels, binnacle.LabelGroup)
-	}
-	e.returnedGroups = slices.DeleteFunc(slices.Clone(in.Episodes), func(p api.IncidentEpisode) bool {
-		isEarly := !p.Until.IsZero() && (in.Until.IsZero() || in.Until.Sub(p.Until) >= alerting.AllClearAfter(0))
-		return p.Groups == nil || !isEarly
-	})
-	slices.SortFunc(e.returnedGroups, func(a, b api.IncidentEpisode) int { return a.Until.Compare(b.Until) })
-}
-
 // untoldReturns returns the groups that report again, unlike others of their incident, and of which a chat has not
 // heard that yet.
-func (e entry) untoldReturns(now time.Time) []api.IncidentEpisode {
-	return slices.DeleteFunc(slices.Clone(e.returnedGroups), func(p api.IncidentEpisode) bool {
-		return !p.Until.After(e.GroupReturned) || now.Sub(p.Until) < alerting.AllClearAfter(0)
+func (e entry) untoldReturns(now time.Time) []alerting.Return {
+	return slices.DeleteFunc(slices.Clone(e.returnedGroups), func(p alerting.Return) bool {
+		return !p.Until.After(e.GroupReturned) || now.Before(p.AllClear)
 	})
 }
 
@@ -71,7 +57,7 @@ func withFirstOfEachGroup(batch []notice) []notice {
 	}
 	shown := batch[:maxChatAlerts:maxChatAlerts]
 	counted := slices.DeleteFunc(slices.Clone(batch[maxChatAlerts:]), func(n notice) bool {
-		isOfIncident := alerting.IncidentOf(n.Alert) != "" || n.hasAccount
+		isOfIncident := alerting.IncidentOf(n.Alert) != "" || n.isRetold
 		isToldAsWell := slices.ContainsFunc(shown, func(other notice) bool {
 			return groupOf(other.Alert) == groupOf(n.Alert) && other.Name() == n.Name()
 		})

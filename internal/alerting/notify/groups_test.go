@@ -54,23 +54,11 @@ func incidentOfGroup(a api.Alert) api.Incident {
 	return api.Incident{ID: a.Labels["group"], Groups: []binnacle.Group{groupOf(a)}}
 }
 
-// storyOf returns an Options.Story that knows only incidents.
-func storyOf(incidentOf func(api.Alert) api.Incident) func(api.Alert, string, func(binnacle.Group) bool) alerting.Story {
-	return func(a api.Alert, _ string, _ func(binnacle.Group) bool) alerting.Story {
-		return alerting.Story{Incident: incidentOf(a), IsCovered: a.Redundant}
-	}
-}
-
-func inRoom(t *testing.T, o Options, test func(*Notifier, *room)) {
+func inRoom(t *testing.T, s story, test func(*feed, *room)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := new(room)
-		o.Webhooks = []string{"slack=" + hookURL}
-		o.Dir = t.TempDir()
-		o.Transport = r
-		if o.Story == nil {
-			o.Story = storyOf(incidentOfGroup)
-		}
-		n, _ := start(t, o)
+		n, _ := start(t, Options{Settings: Settings{Webhooks: []string{"slack=" + hookURL}}, Dir: t.TempDir(), Transport: r})
+		n.tell(s)
 		test(n, r)
 	})
 }
@@ -82,11 +70,11 @@ func TestGroupsThatFailTogetherShareAMessage(t *testing.T) {
 		}
 		return nil
 	}
-	story := func(a api.Alert, _ string, _ func(binnacle.Group) bool) alerting.Story {
-		return alerting.Story{Incident: incidentOfGroup(a), Companions: companions(a)}
+	s := func(a api.Alert, _ string) alerting.Notification {
+		return alerting.Notification{Incident: incidentOfGroup(a), Companions: companions(a)}
 	}
 	for later, want := range map[time.Duration]int{6 * time.Second: 1, companionsWithin + time.Second: 2} {
-		inRoom(t, Options{Story: story}, func(n *Notifier, r *room) {
+		inRoom(t, s, func(n *feed, r *room) {
 			n.Update([]api.Alert{outageOf("staging", "a")})
 			testkit.Step(later)
 			n.Update([]api.Alert{outageOf("staging", "a"), outageOf("production", "b")})
@@ -100,7 +88,7 @@ func TestGroupsThatFailTogetherShareAMessage(t *testing.T) {
 func TestFirstIncidentOfEachGroupIsShown(t *testing.T) {
 	const groups = 2*maxChatAlerts + 3
 
-	inRoom(t, Options{}, func(n *Notifier, r *room) {
+	inRoom(t, storyOf(incidentOfGroup), func(n *feed, r *room) {
 		var alerts []api.Alert
 		for i := range groups {
 			alerts = append(alerts, outageOf(fmt.Sprint("g", i), fmt.Sprint(i)))
@@ -114,7 +102,7 @@ func TestFirstIncidentOfEachGroupIsShown(t *testing.T) {
 
 // A receiver that was down can still have the alert of staging when production gets its label.
 func TestLabelThatPassesToAnotherGroupIsNews(t *testing.T) {
-	inRoom(t, Options{}, func(n *Notifier, r *room) {
+	inRoom(t, storyOf(incidentOfGroup), func(n *feed, r *room) {
 		n.Update([]api.Alert{outageOf("staging", "orders")})
 		r.after(time.Minute)
 		var got []string
@@ -130,27 +118,20 @@ func TestLabelThatPassesToAnotherGroupIsNews(t *testing.T) {
 
 func TestNewFaultIsFollowedByNoRecovery(t *testing.T) {
 	for _, pause := range []time.Duration{0, time.Minute, 5 * time.Minute} {
-		var mu sync.Mutex // guards in
-		var in api.Incident
-		change := func(f func()) {
-			mu.Lock()
-			defer mu.Unlock()
-			f()
-		}
-		lookUp := func(api.Alert) (now api.Incident) {
-			change(func() { now = in })
-			return now
-		}
-		inRoom(t, Options{Story: storyOf(lookUp)}, func(n *Notifier, r *room) {
+		inRoom(t, nil, func(n *feed, r *room) {
+			change := func(in api.Incident) {
+				n.tell(storyOf(func(api.Alert) api.Incident { return in }))
+				n.refresh()
+			}
 			outage := api.IncidentEpisode{Kind: api.IncidentFailing, Severity: api.Critical, Since: time.Now()}
-			change(func() { in = api.Incident{ID: "1", Episodes: []api.IncidentEpisode{outage}} })
+			change(api.Incident{ID: "1", Episodes: []api.IncidentEpisode{outage}})
 			n.Update([]api.Alert{outageOf("shop", "orders")})
 			r.after(time.Minute)
 			outage.Until = time.Now()
-			change(func() { in = api.Incident{ID: "1", Until: outage.Until, Episodes: []api.IncidentEpisode{outage}} })
+			change(api.Incident{ID: "1", Until: outage.Until, Episodes: []api.IncidentEpisode{outage}})
 			r.after(pause)
 			next := api.IncidentEpisode{Kind: api.IncidentFailing, Severity: api.Warning, Since: time.Now(), Announced: time.Now()}
-			change(func() { in = api.Incident{ID: "1", Episodes: []api.IncidentEpisode{outage, next}} })
+			change(api.Incident{ID: "1", Episodes: []api.IncidentEpisode{outage, next}})
 			if got := r.after(8 * time.Minute); len(got) != 1 || !strings.HasPrefix(got[0], "*WARNING* New episode") {
 				t.Errorf("after a pause of %v: got %q; want only the new fault", pause, got)
 			}

@@ -5,7 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/auth/secreturl"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 )
 
 // This file finds the settings of a receiver that are valid, but are hardly what was meant.
@@ -63,8 +65,24 @@ func (r *receiver) hints() []string {
 	if moved := r.movedChat(); moved != "" {
 		sentences = append(sentences, moved)
 	}
-	if r.opts.CheckNames != nil && (r.filter().names.narrows() || r.filter().groups != nil) {
-		sentences = append(sentences, r.opts.CheckNames(r.filter().names, r.filter().groups)...)
+	return append(sentences, r.filter().hints()...)
+}
+
+// hints returns sentences about the names and groups of a filter that select nothing, or too much.
+func (f filter) hints() []string {
+	if f.services == nil || (!f.names.narrows() && f.groups == nil) {
+		return nil
+	}
+	d := f.services()
+	sentences := d.Unknown(f.names.choice())
+	if selected := d.Select(f.names.choice()); selected.Others != nil {
+		sentences = append(sentences, selected.Shared()+", whose alerts it gets too. "+selected.Remedy())
+	}
+	for _, g := range f.groups {
+		if len(d.Of(binnacle.Group(g))) == 0 {
+			sentences = append(sentences, "No gateway is in the group "+g+"; --alert-services and --alert-environments take names."+
+				services.Offer("service", d.Strings()))
+		}
 	}
 	return sentences
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
@@ -51,8 +50,8 @@ func (s *chatService) refuseOnce(refusal func(http.ResponseWriter, *http.Request
 func TestShortChatsHoldAConversation(t *testing.T) {
 	inEachChat(t, func(t *testing.T, s *chatService, o Options) {
 		o.Severities = []string{s.format + "=critical"}
-		o.Silenced = func(a api.Alert, _ api.Incident, _ time.Time) bool { return a.Labels["node"] == "silenced" }
 		n, _ := start(t, o)
+		n.tell(silencing("silenced"))
 		alerts := down("@ann", "silenced", "minor")
 		alerts[2].Labels["severity"] = "warning"
 		n.Update(alerts)

@@ -70,16 +70,16 @@ func (m message) layoutOf(groups []binnacle.Group, sentence string) layout {
 	const maxNamed = 3
 
 	l := layout{sentence: sentence}
-	if m.nameOf == nil || len(groups) == 0 {
+	if m.services == nil || len(groups) == 0 {
 		return l
 	}
 	var names []string
+	directory := m.services()
 	for _, g := range groups {
-		name, described := m.nameOf(g)
-		names = append(names, name)
-		if len(groups) == 1 {
-			l.sentence = withoutMention(l.sentence, described)
-		}
+		names = append(names, directory.NameOf(g))
+	}
+	if len(groups) == 1 {
+		l.sentence = withoutMention(l.sentence, directory.Describe(groups[0]))
 	}
 	slices.Sort(names)
 	l.service = words.And(names)
@@ -139,7 +139,7 @@ func (e entry) hasGrown() bool { return e.told.Requests > 0 && e.Incident.Reques
 // escalation says what has changed since the last message. The sentence of any other alert than an incident's says
 // that by itself.
 func (e entry) escalation(now time.Time) string {
-	if alerting.IncidentOf(e.Alert) == "" && !e.hasAccount {
+	if alerting.IncidentOf(e.Alert) == "" && !e.isRetold {
 		return "Escalated:"
 	}
 	var changes []string

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/alerting"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 )
 
 // The formats of receivers.
@@ -23,6 +23,13 @@ const (
 // forPeople reports whether a format tells of each cause once. The others are read by programs, which
 // get every alert by its labels.
 func forPeople(format string) bool { return format != formatAlertmanager && format != formatJSON }
+
+func readersOf(format string) alerting.Readers {
+	if forPeople(format) {
+		return alerting.People
+	}
+	return alerting.Programs
+}
 
 // isChat reports whether a format shows each message beside the earlier ones, as a mailbox does too.
 func isChat(format string) bool {
@@ -49,8 +56,8 @@ type message struct {
 	alerts     []notice    // at least one; firing ones first
 	weekly     *weeklyText // takes the place of the alerts
 	now        time.Time
-	// nameOf is Options.NameOf.
-	nameOf func(binnacle.Group) (name, described string)
+	// services is Options.Services.
+	services func() services.Directory
 }
 
 type object = map[string]any

@@ -1,5 +1,5 @@
 // Package notify delivers alerts to Alertmanagers, to PagerDuty, to mailboxes, and to webhooks for Slack,
-// Teams, Discord, Telegram, Google Chat, ntfy and plain JSON. It is told which alerts fire, and holds a conversation about each
+// Teams, Discord, Telegram, Google Chat, ntfy and plain JSON. It is given finished notifications, and holds a conversation about each
 // with each receiver: a start, perhaps an escalation, episodes and repeats, and an end. Schedules and
 // chains of escalation are left to the receivers.
 //
@@ -11,6 +11,7 @@
 package notify
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -24,10 +25,9 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/alerting"
 	"github.com/binnacle-project/binnacle/internal/alerting/lastcall"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/storage/damage"
 	"github.com/binnacle-project/binnacle/internal/storage/format"
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
@@ -57,35 +57,13 @@ type Options struct {
 	// "instance" are about this manager alone, and go out whether it leads or not.
 	Instance string
 
-	// Story returns that of an alert, with the incident that has an id, or with its present one if id is empty. The
-	// receiver hears of the groups that the function admits. Sent adds a sentence to the timeline of an incident.
-	// Silenced reports whether a silence matches at some time. Each may be nil.
-	Story    func(a api.Alert, id string, admits func(binnacle.Group) bool) alerting.Story
-	Sent     func(ctx context.Context, id, text string) error
-	Silenced func(a api.Alert, in api.Incident, at time.Time) bool
-	// Review returns the account that people get in place of an alert's own words, severity and times. It reports
-	// false if the alert needs none. An account without a summary only keeps what is open, and one with an end ends the
-	// conversation. isOpen says that the receiver is owed an end, and the alert need then no longer fire.
-	// Review must not block, and may be nil.
-	Review func(a api.Alert, isOpen bool) (api.Incident, bool)
-	// IsLowered reports whether people get a critical alert as a warning. Its conversation goes on. It may be nil.
-	IsLowered func(api.Alert) bool
-	// NameOf returns what people call a group, such as "shop (staging)", and how a sentence names it. Messages
-	// for people begin with that name. It may be nil.
-	NameOf func(binnacle.Group) (name, described string)
-
-	// Admits reports whether a receiver that is limited to some services or environments gets an alert. LeftOut
-	// returns the groups of which it hears nothing. Without them, such a receiver gets all alerts.
-	Admits  func(Names, api.Alert, api.Incident) bool
-	LeftOut func(Names) []binnacle.Group
-	// CheckNames returns sentences about the names and groups of a filter that select nothing, or too much. It may be nil.
-	CheckNames func(names Names, groups []string) []string
+	// Services returns the names of the groups, for filters and for the first words of messages. It may be nil.
+	Services func() services.Directory
+	// Sent adds a sentence to the timeline of an incident. It may be nil.
+	Sent func(ctx context.Context, id, text string) error
 
 	// WriteWeekly returns the lines of the weekly message about the week that ends at a time. Settings.Weekly needs it.
 	WriteWeekly func(ctx context.Context, to Audience, until time.Time) ([]string, error)
-
-	// StoredPageURL stands in for an empty Settings.PageURL. It may be nil.
-	StoredPageURL func() string
 
 	// Transport makes the requests. Nil means http.DefaultTransport, and for stored receivers one that refuses
 	// link-local addresses.
@@ -95,13 +73,6 @@ type Options struct {
 	Metrics   *metrics.Set
 }
 
-func (o *Options) pageURL() string {
-	if o.PageURL != "" || o.StoredPageURL == nil {
-		return o.PageURL
-	}
-	return o.StoredPageURL()
-}
-
 // Notifier delivers alerts. It is safe for concurrent use. Without receivers it does
 // nothing.
 type Notifier struct {
@@ -109,13 +80,14 @@ type Notifier struct {
 	told   *mirror.Map[entry]        // nil without a Store
 	weekly *mirror.Map[weeklyRecord] // nil without a Store or WriteWeekly
 	calls  *lastcall.Log
+	page   atomic.Value // the string of SetPageURL
 	// receivers has those of the settings, and stored those of SetStored. A slice is never changed.
 	receivers []*receiver
 	stored    atomic.Pointer[[]*receiver]
 
 	// updating orders the updates, so that a new receiver misses none.
 	updating sync.Mutex
-	firing   []api.Alert // of the last Update
+	latest   *list // nil before the first
 
 	mu sync.Mutex // guards what follows, and orders the calls of SetStored
 	// launch runs a receiver. It is nil unless Run runs.
@@ -228,21 +200,6 @@ func (n *Notifier) Run(ctx context.Context) error {
 	return nil
 }
 
-// Update replaces the set of firing alerts: those that it lacks are resolved. It
-// does not wait for any receiver.
-func (n *Notifier) Update(firing []api.Alert) {
-	labeled := make([]api.Alert, len(firing))
-	for i, a := range firing {
-		labeled[i] = n.withLabels(a)
-	}
-	n.updating.Lock()
-	defer n.updating.Unlock()
-	n.firing = labeled
-	for _, r := range n.all() {
-		r.update(labeled)
-	}
-}
-
 // Hold keeps a rule's alerts from before the restart firing at least until the given
 // time. It does not affect alerts that an Update has confirmed since.
 func (n *Notifier) Hold(rule string, until time.Time) {
@@ -273,6 +230,14 @@ func (n *Notifier) Receivers() []api.AlertReceiver {
 		list = append(list, status)
 	}
 	return list
+}
+
+// SetPageURL sets the address that stands in for an empty Settings.PageURL.
+func (n *Notifier) SetPageURL(address string) { n.page.Store(address) }
+
+func (n *Notifier) pageURL() string {
+	stored, _ := n.page.Load().(string)
+	return cmp.Or(n.opts.PageURL, stored)
 }
 
 // Calls returns the outcomes of the last calls. The heartbeat keeps its own there too.
@@ -328,7 +293,7 @@ func (n *Notifier) testNotice() string {
 	switch {
 	case n.opts.voice().IsSilent:
 		return "This manager was restored from a backup, and sends only tests until it is confirmed."
-	case n.opts.pageURL() == "":
+	case n.pageURL() == "":
 		return "Messages have no link to their incident: set the address for links under Receivers, or with --alert-page-url."
 	}
 	return ""

@@ -89,7 +89,7 @@ func (h *hook) options(t *testing.T) Options {
 	return Options{Settings: Settings{Webhooks: []string{hookURL}, Repeat: time.Hour}, Dir: t.TempDir(), Transport: h}
 }
 
-func start(t *testing.T, o Options) (n *Notifier, stop func()) {
+func start(t *testing.T, o Options) (_ *feed, stop func()) {
 	t.Helper()
 	o.Log, o.Metrics = testkit.Log(t), metrics.NewSet()
 	n, err := Open(o)
@@ -101,7 +101,9 @@ func start(t *testing.T, o Options) (n *Notifier, stop func()) {
 	wg.Go(func() { _ = n.Run(ctx) })
 	stop = func() { cancel(); wg.Wait() }
 	t.Cleanup(stop)
-	return n, stop
+	f := &feed{Notifier: n}
+	f.Update(nil)
+	return f, stop
 }
 
 func down(nodes ...string) (alerts []api.Alert) {

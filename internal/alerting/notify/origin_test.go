@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/alerting"
 )
 
 func beginsIn(service string) func(*api.Incident) {
@@ -52,7 +51,7 @@ func TestChatHearsWhereTheTracesEnd(t *testing.T) {
 		f := func(after time.Duration, doubt string, want step) {
 			t.Helper()
 			time.Sleep(after)
-			e.take(alerting.Story{Incident: api.Incident{Episodes: []api.IncidentEpisode{{Since: began, Origins: []api.IncidentOrigin{{Service: "shop", Doubt: doubt}}}}}})
+			e.take(about(api.Incident{ID: "1", Episodes: []api.IncidentEpisode{{Since: began, Origins: []api.IncidentOrigin{{Service: "shop", Doubt: doubt}}}}}))
 			n := notice{e, e.next(formatSlack, 0, time.Now())}
 			if n.step != want {
 				t.Fatalf("after %v with the doubt %q: got %q; want %q", time.Since(began), doubt, n.step, want)

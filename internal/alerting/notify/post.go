@@ -104,7 +104,7 @@ func (r *receiver) postOnce(ctx context.Context, m message) error {
 }
 
 func (r *receiver) message(batch []notice) message {
-	return message{receiver: r.name, page: r.opts.pageURL(), alerts: batch, now: time.Now().UTC(), nameOf: r.opts.NameOf}
+	return message{receiver: r.name, page: r.pageURL(), alerts: batch, now: time.Now().UTC(), services: r.opts.Services}
 }
 
 func isTimeout(err error) bool {

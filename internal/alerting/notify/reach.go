@@ -33,7 +33,7 @@ type subject struct {
 func (e entry) subjects() (all []subject) {
 	groups := []binnacle.Group{groupOf(e.Alert)}
 	_, hasGroup := e.Labels[binnacle.LabelGroup]
-	if !hasGroup && alerting.IncidentOf(e.Alert) != "" && len(e.Incident.Groups) > 0 { // See takeShared.
+	if !hasGroup && alerting.IncidentOf(e.Alert) != "" && len(e.Incident.Groups) > 0 { // See entry.take.
 		groups = e.Incident.Groups
 	}
 	for _, g := range groups {
@@ -76,15 +76,16 @@ func (r *receiver) mayBeBehind() bool {
 	return false
 }
 
-// standing asks the silences and the history anew, because a failing receiver may pause for minutes.
+// standing reads the latest notifications, because a failing receiver may pause for minutes.
 func (r *receiver) standing(ro role, now time.Time) standing {
 	s := standing{owed: map[subject]entry{}, taken: map[subject]bool{}}
-	for _, e := range r.merged().entries {
-		r.lookUp(e)
+	v := r.merged()
+	for _, e := range v.entries {
+		r.lookUp(e, v.list)
 		s.add(r, ro, e, now)
 		if e.resolved() && e.Next != nil { // The next conversation waits for the end of this one.
 			next := &entry{Alert: *e.Next, Failed: e.Failed}
-			r.lookUp(next)
+			r.lookUp(next, v.list)
 			s.add(r, ro, next, now)
 		}
 	}
@@ -116,7 +117,7 @@ func (s *standing) add(r *receiver, ro role, e *entry, now time.Time) {
 func (r *receiver) standsIn(s standing, about subject, e entry) bool {
 	_, owesIt := s.owed[about]
 	works := s.failsSince.IsZero() && !r.choices.Load().isRemoved
-	return forPeople(r.target.format) && works && !owesIt && r.filter().admits(e.Alert, e.Incident)
+	return forPeople(r.target.format) && works && !owesIt && r.filter().admits(&e)
 }
 
 // A judge follows the deliveries of all receivers.
@@ -194,16 +195,16 @@ func (r *receiver) noteFailure(due []notice) {
 	}
 }
 
-// selects reports whether a receiver begins a conversation about an alert. in is its incident, or zero.
+// selects reports whether a receiver begins a conversation.
 //
 // An alert about another receiver names no service, and passes the filters of those who can act on it. PagerDuty
-// never gets the warning: see forPeopleLocked.
-func (r *receiver) selects(a api.Alert, in api.Incident) bool {
-	switch about := alerting.ReceiverOf(a); {
+// never gets the warning: see hasLocked.
+func (r *receiver) selects(e *entry) bool {
+	switch about := alerting.ReceiverOf(e.Alert); {
 	case about == r.name:
 		return false
-	case about != "" && (isChat(r.target.format) || a.Severity() == api.Critical):
+	case about != "" && (isChat(r.target.format) || e.Severity() == api.Critical):
 		return true
 	}
-	return r.filter().admits(a, in)
+	return r.filter().admits(e)
 }

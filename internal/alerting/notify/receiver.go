@@ -47,15 +47,17 @@ type receiver struct {
 	// added is when it was stored, or zero.
 	added time.Time
 	// source is that of a stored receiver. Notifier.mu guards it.
-	source Stored
-	told   *mirror.Map[entry] // of all receivers; nil without a control state
-	calls  *lastcall.Log      // of all receivers
-	opts   Options
-	log    *slog.Logger
-	client *http.Client
-	wake   chan struct{}
-	pace   pacer
-	move   atomic.Pointer[chatMove] // of Telegram
+	source  Stored
+	told    *mirror.Map[entry] // of all receivers; nil without a control state
+	calls   *lastcall.Log      // of all receivers
+	pageURL func() string
+	opts    Options
+	log     *slog.Logger
+	client  *http.Client
+	// wake has it look at its queue now. So does refreshed, while a message waits for a fact.
+	wake, refreshed chan struct{}
+	pace            pacer
+	move            atomic.Pointer[chatMove] // of Telegram
 	// keepsPath is set while a relay for Discord gets the path of its URL without a version.
 	keepsPath atomic.Bool
 
@@ -72,6 +74,7 @@ type receiver struct {
 	followed, leaderless time.Time
 
 	mu          sync.Mutex // guards what follows
+	list        *list      // nil before the first update
 	queue       queue
 	unconfirmed unconfirmed
 }
@@ -94,8 +97,8 @@ type choices struct {
 func (n *Notifier) newReceiver(name string, t target) *receiver {
 	o := n.opts
 	r := &receiver{
-		name: name, target: t, opts: o, calls: n.calls, log: o.Log.With("component", "alerts", "receiver", name),
-		wake: make(chan struct{}, 1), queue: queue{},
+		name: name, target: t, opts: o, calls: n.calls, pageURL: n.pageURL, log: o.Log.With("component", "alerts", "receiver", name),
+		wake: make(chan struct{}, 1), refreshed: make(chan struct{}, 1), queue: queue{},
 		client: secreturl.NewClient(o.Transport, o.timeout()),
 		sent:   new(metrics.Counter), failures: new(metrics.Counter), dropped: new(metrics.Counter),
 	}
@@ -110,10 +113,7 @@ func (r *receiver) filter() *filter { return &r.choices.Load().filter }
 
 // choose replaces the choices. What the old filter has kept from the receiver, and has ended, stays untold.
 func (r *receiver) choose(c choices) {
-	if c.filter.names.narrows() {
-		c.filter.admitsAlert = r.opts.Admits
-		c.filter.leftOut = r.opts.LeftOut
-	}
+	c.filter.services = r.opts.Services
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, e := range r.queue {
@@ -160,19 +160,11 @@ func (r *receiver) unregisterMetrics() {
 	}
 }
 
-func (r *receiver) update(firing []api.Alert) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if forPeople(r.target.format) {
-		firing = r.forPeopleLocked(firing)
-	}
-	r.dropped.Add(r.queue.update(firing, r.target.format, time.Now().UTC()))
-	r.wakeUp()
-}
+func (r *receiver) wakeUp() { signal(r.wake) }
 
-func (r *receiver) wakeUp() {
+func signal(c chan<- struct{}) {
 	select {
-	case r.wake <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
 }
@@ -237,10 +229,11 @@ func (r *receiver) run(ctx context.Context) {
 	backoff, failures := retry.Backoff{First: firstPause, Max: maxPause, Jitter: 0.2}, 0
 	for ctx.Err() == nil {
 		pause, wake := checkEvery, r.wake
+		var refreshed <-chan struct{}
 		if soon, err := r.flush(ctx); err == nil {
 			failures = 0
 			if soon {
-				pause = checkSoon
+				pause, refreshed = checkSoon, r.refreshed
 			}
 		} else {
 			pause, wake = backoff.Delay(failures), nil
@@ -254,6 +247,7 @@ func (r *receiver) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-wake:
+		case <-refreshed:
 		case <-time.After(pause):
 		}
 	}

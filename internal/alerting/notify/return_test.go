@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 )
 
 func TestReturnsPageWithinBounds(t *testing.T) {
@@ -44,7 +44,9 @@ func TestReturnsPageWithinBounds(t *testing.T) {
 
 func TestALockScreenShowsWhatMatters(t *testing.T) {
 	const sentence = "All requests to GET /a and GET /a/b in service shop (staging) have failed since 10:00 UTC: timeout."
-	m := message{nameOf: func(binnacle.Group) (string, string) { return "shop (staging)", "service shop (staging)" }}
+	m := message{services: func() services.Directory {
+		return services.Directory{{Service: "shop", Environment: "staging", Group: "test"}, {Service: "shop", Environment: "production"}}
+	}}
 	e := entry{Alert: critical, endpointCount: 2, Incident: api.Incident{Requests: 23}}
 	e.endpoints = []api.IncidentEndpoint{{Method: "GET", Route: "/a/b"}, {Method: "GET", Route: "/a"}, {Method: "GET", Route: "/"}}
 	e.annotate("summary", sentence)

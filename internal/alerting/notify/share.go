@@ -20,8 +20,9 @@ const (
 type view struct {
 	// records are those of storedEntries, and stored has the latest of them by the keys of the queue.
 	records, stored map[string]entry
-	// entries is a copy of the queue.
+	// entries is a copy of the queue, and list has their notifications.
 	entries queue
+	list    *list
 }
 
 // merged brings the queue up to date with the control state, which it reads once. A follower that compared its queue
@@ -29,7 +30,7 @@ type view struct {
 func (r *receiver) merged() view {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	v := view{records: r.storedEntries(), stored: map[string]entry{}, entries: queue{}}
+	v := view{records: r.storedEntries(), stored: map[string]entry{}, entries: queue{}, list: r.list}
 	for _, e := range v.records {
 		key := keyOf(e.Alert, r.target.format)
 		if !r.private(&e) && !e.Sent.Before(v.stored[key].Sent) {

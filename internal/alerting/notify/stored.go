@@ -74,8 +74,8 @@ func (n *Notifier) applyLocked(s Stored) error {
 	r.source, r.added = s, s.Added
 	n.updating.Lock()
 	defer n.updating.Unlock()
-	if n.firing != nil { // Otherwise no rule has been evaluated yet.
-		r.update(n.firing)
+	if n.latest != nil {
+		r.update(n.latest)
 	}
 	n.stored.Store(new(append(slices.Clip(*n.stored.Load()), r)))
 	if n.launch != nil {

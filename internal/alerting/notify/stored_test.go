@@ -40,7 +40,7 @@ func storedHook(id string, severity api.Severity) Stored {
 	return Stored{ID: id, Settings: s, Added: time.Now()}
 }
 
-func set(t *testing.T, n *Notifier, all ...Stored) {
+func set(t *testing.T, n *feed, all ...Stored) {
 	t.Helper()
 	if err := n.SetStored(all); err != nil {
 		t.Fatal(err)

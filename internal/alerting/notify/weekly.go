@@ -77,7 +77,7 @@ func (n *Notifier) Audience(receiver string) (Audience, bool) {
 
 func (r *receiver) audience() Audience {
 	a := Audience{Severity: r.filter().severity, Zone: time.UTC, Environments: r.filter().names.Environments.Only, Groups: r.filter().groups}
-	if r.filter().groups != nil || r.filter().leftOut != nil {
+	if r.filter().groups != nil || r.filter().hasNames() {
 		a.HasGroup = r.filter().hasGroup
 	}
 	if weekly := r.choices.Load().weekly; weekly != nil {
@@ -235,7 +235,7 @@ func (r *receiver) weeklyParts(paragraphs []string, due time.Time) (parts []mess
 		endsParagraph[len(lines)-1] = true
 	}
 	partOf := func(lines []string) message {
-		return message{receiver: r.name, page: r.opts.pageURL(), weekly: &weeklyText{lines, r.opts.Labels["cluster"], due}}
+		return message{receiver: r.name, page: r.pageURL(), weekly: &weeklyText{lines, r.opts.Labels["cluster"], due}}
 	}
 	limit, isLimited := chatLimits[r.target.format]
 	for len(lines) > 0 {

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 func TestWeeklyPartsBeginWithAService(t *testing.T) {
@@ -13,7 +15,7 @@ func TestWeeklyPartsBeginWithAService(t *testing.T) {
 		paragraphs = append(paragraphs, fmt.Sprintf("service %d: %s\nNo incidents. %s", i, strings.Repeat("x", 3*i), strings.Repeat("y", 90)))
 	}
 	for format := range chatLimits {
-		r := &receiver{target: target{format: format}}
+		r := (&Notifier{opts: Options{Log: testkit.Log(t)}}).newReceiver("chat", target{format: format})
 		var lines []string
 		for _, part := range r.weeklyParts(paragraphs, time.Now()) {
 			if first := part.weekly.lines[0]; strings.HasPrefix(first, "No incidents") {

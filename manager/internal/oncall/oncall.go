@@ -1,15 +1,15 @@
 // Package oncall assembles the way from the traffic to a message, for package manager and for the test that
 // compares all messages with the clients' log:
 //
-//	incidents, deploys and other features → status → alert rules → receivers
+//	findings → incidents, beside the alerts of rules → notifications → receivers and status
 //
 // The packages below it do the work. Stores, listeners and tokens are left to its caller.
 package oncall
 
 import (
-	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"path/filepath"
 	"slices"
 	"time"
@@ -26,13 +26,13 @@ import (
 	"github.com/binnacle-project/binnacle/internal/logs/eventsink"
 	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
+	"github.com/binnacle-project/binnacle/manager/internal/fleet/overview"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/backenddeploys"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/deploys"
-	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/pipeline"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/requests"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/fixedrules"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/marking"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
@@ -45,139 +45,89 @@ import (
 type Options struct {
 	// These have what an operator sets, and what comes from the rest of the manager. Open fills in what
 	// connects the parts.
-	Incidents incident.Options
-	Status    operatorapi.Options
-	Rules     evaluator.Options
-	Receivers notify.Options
-	Marks     marking.Options
+	Incidents  incident.Options
+	Status     operatorapi.Options
+	Rules      evaluator.Options
+	Receivers  notify.Options
+	Marks      marking.Options
+	Objectives objectives.Options
 
-	Pipeline   *pipeline.Pipeline
-	Objectives *objectives.Service
-	DataDir    string
+	Pipeline *pipeline.Pipeline
+	DataDir  string
 	// Cluster is the label "cluster" of the alerts that are sent.
 	Cluster string
+	Log     *slog.Logger
 	Metrics *vm.Set
 }
 
 // A Service has the parts that tell people what is wrong. API.Run runs their loops.
 type Service struct {
-	Incidents *incident.Watcher
-	// API has the status. The caller adds the features that are not among these parts.
-	API      *operatorapi.API
-	Rules    *evaluator.Evaluator
-	Notifier *notify.Notifier
-	Silences *silences.Store
-	Standby  *standby.Standby
-
+	// The caller adds to API the features that are not among these parts.
+	API            *operatorapi.API
+	Status         overview.API
+	Rules          *evaluator.Evaluator
 	BackendDeploys *backenddeploys.Service
+	Incidents      *incident.Watcher
+	Silences       *silences.Store
+	Objectives     *objectives.Service
+	Standby        *standby.Standby
+	Notifier       *notify.Notifier
 
-	o         Options
-	deploys   *deploys.Watcher
-	fixed     *fixedrules.Reviewer
-	marks     *marking.Store
-	directory *recentDirectory
+	o       Options
+	names   *recentNames
+	marks   *marking.Store
+	deploys *deploys.Watcher
+	weekly  weekly.Writer
+	bell    bell
+	board   board
 }
 
-// Open opens the parts. They call each other in a circle, so none may run before all are open.
+// Open opens the parts. Each needs only those before it, and the loop of the notifications carries data back.
 func Open(ctx context.Context, o Options) (*Service, error) {
-	s := &Service{o: o, directory: &recentDirectory{read: o.Pipeline.Senders.Directory}}
-	if err := s.openNotifier(); err != nil {
-		return nil, fmt.Errorf("set up the alert receivers: %w", err)
+	p := o.Pipeline
+	s := &Service{o: o, bell: newBell()}
+	s.names = &recentNames{read: func() wording.Names {
+		return wording.Names{Services: p.Senders.Directory(), Nodes: o.Status.Registry.Names(), Backends: p.BackendNames.Directory()}
+	}}
+	for _, open := range []func(context.Context) error{
+		s.openAPI, s.openRules, s.openMarks, s.openDeploys, s.openIncidents, s.openSilences, s.openObjectives, s.openStandby, s.openNotifier,
+	} {
+		if err := open(ctx); err != nil {
+			return nil, err
+		}
 	}
-	if err := s.openRules(); err != nil {
-		return nil, fmt.Errorf("--alert-rules: %w", err)
-	}
-	if err := s.openBackendDeploys(ctx); err != nil {
-		return nil, err
-	}
-	if err := s.openMarks(ctx); err != nil {
-		return nil, err
-	}
-	if err := s.openIncidents(ctx); err != nil {
-		return nil, err
-	}
-	if err := s.openSilences(ctx); err != nil {
-		return nil, err
-	}
-	if err := s.openStandby(ctx); err != nil {
-		return nil, err
-	}
-	o.Objectives.SetHistory(objectives.History{Episodes: s.Incidents.Episodes, Planned: s.Silences.Planned, Held: s.Silences.Held})
-	s.deploys = deploys.New(deploys.Options{
-		Runs:    o.Pipeline.Runs,
-		Refusal: o.Pipeline.Senders.RefusalSince,
-		Renames: o.Pipeline.Senders.Renames,
-		Traffic: o.Incidents.Traffic,
-		Events:  o.Status.Events,
-		Leads:   func() bool { return o.Incidents.Leads() && o.Incidents.Ready() },
-		Log:     o.Status.Log,
-
-		Services:   s.directory.get,
-		OfBackends: s.BackendDeploys.List,
-	})
-	s.fixed = fixedrules.New(fixedrules.Options{
-		Traffic:   o.Incidents.Traffic,
-		Firing:    s.Rules.Firing,
-		Pending:   s.Rules.Pending,
-		Incidents: s.Incidents.Current,
-		Describe:  s.Incidents.Describe,
-		Marks:     s.marks.Table,
-		Wake:      s.Rules.Wake,
-		Log:       o.Status.Log,
-	})
-	s.openStatus()
+	s.addFeatures()
 	return s, nil
 }
 
-func (s *Service) openNotifier() (err error) {
-	o := s.o.Receivers
-	o.Store = s.o.Status.Store
-	o.Labels = map[string]string{"cluster": s.o.Cluster}
-	o.Instance = s.o.Status.Name
-	o.Metrics = s.o.Metrics
-	o.Story = s.story
-	o.Silenced = func(a api.Alert, in api.Incident, at time.Time) bool {
-		return standby.IsAbout(a) || s.Silences.Matching(a, in, at) != nil
-	}
-	o.Voice = func() notify.Voice { return s.Standby.Voice() }
-	o.Admits = s.admits
-	o.LeftOut = s.leftOut
-	o.CheckNames = s.checkNames
-	o.WriteWeekly = func(ctx context.Context, to notify.Audience, until time.Time) ([]string, error) {
-		return s.weeklyWriter().Write(ctx, to, until)
-	}
-	o.Review = s.review
-	o.IsLowered = func(a api.Alert) bool { return s.Incidents.IsLowered(a) }
-	o.NameOf = func(g binnacle.Group) (name, described string) {
-		d := s.directory.get()
-		return d.NameOf(g), d.Describe(g)
-	}
-	o.Sent = func(ctx context.Context, id, text string) error {
-		return s.Incidents.Append(ctx, id, api.TimelineEntry{Kind: "notified", Text: text})
-	}
-	s.Notifier, err = notify.Open(o)
-	return err
+func (s *Service) openAPI(context.Context) error {
+	o, p := s.o.Status, s.o.Pipeline
+	o.Metrics = p.Metrics
+	o.Traces = p.Traces
+	o.Activity = p.Activity
+	o.Senders = p.Senders
+	o.BackendNames = p.BackendNames
+	s.API = operatorapi.New(o)
+	return nil
 }
 
-func (s *Service) openRules() (err error) {
+func (s *Service) openRules(context.Context) (err error) {
 	o := s.o.Rules
 	o.Query = s.query
 	o.Round = metrics.ForOneMoment
 	o.Queryable = s.o.Pipeline.Metrics.Queryable()
 	o.OwnLabels = labels.FromStrings(binnacle.LabelJob, binnacle.ServiceManager, binnacle.LabelInstance, s.o.Status.Name)
-	o.Notify = func(firing []api.Alert) { s.Notifier.Update(s.fixed.Lasting(firing)) }
-	o.Hold = s.Notifier.Hold
-	o.Metrics = s.o.Metrics
-	s.Rules, err = evaluator.New(o)
-	return err
+	o.Evaluated = func() { s.bell.ring(true) }
+	o.Log, o.Metrics = s.o.Log, s.o.Metrics
+	if s.Rules, err = evaluator.New(o); err != nil {
+		return fmt.Errorf("--alert-rules: %w", err)
+	}
+	return nil
 }
-
-// firing returns the alerts that fire, apart from those of fixed rules whose failures have ended.
-func (s *Service) firing() []api.Alert { return s.fixed.Lasting(s.Rules.Firing()) }
 
 // query fails while the store takes nothing. The missing data would resolve every alert about traffic otherwise.
 func (s *Service) query(ctx context.Context, expr string, at time.Time) (promql.Vector, error) {
-	if name := s.queryName(expr, at); name != nil {
+	if name := s.names.query(expr, at); name != nil {
 		return name, nil
 	}
 	store := s.o.Pipeline.Metrics
@@ -192,39 +142,65 @@ func (s *Service) openMarks(ctx context.Context) (err error) {
 	o.State = s.o.Status.Store
 	o.Services = s.o.Pipeline.Senders.Directory
 	o.Backends = s.o.Pipeline.BackendNames.Directory
-	o.Log = s.o.Receivers.Log.With("component", "alerts")
+	o.Log = s.o.Log.With("component", "alerts")
 	s.marks, err = marking.Open(ctx, o)
 	return err
 }
 
+func (s *Service) openDeploys(ctx context.Context) (err error) {
+	p := s.o.Pipeline
+	leads := func() bool { return s.o.Incidents.Leads() && s.o.Incidents.Ready() }
+	s.BackendDeploys, err = backenddeploys.Open(ctx, backenddeploys.Options{
+		Traces:   &p.Versions,
+		State:    s.o.Status.Store,
+		Events:   s.o.Status.Events,
+		Traffic:  s.API.ReadTraffic,
+		Spread:   p.SpreadOf,
+		Names:    p.BackendNames.Directory,
+		Services: p.Senders.Directory,
+		Leads:    leads,
+		Log:      s.o.Status.Log,
+	})
+	s.deploys = deploys.New(deploys.Options{
+		Runs:       p.Runs,
+		Refusal:    p.Senders.RefusalSince,
+		Renames:    p.Senders.Renames,
+		Traffic:    s.o.Incidents.Traffic,
+		Events:     s.o.Status.Events,
+		Leads:      leads,
+		Log:        s.o.Status.Log,
+		Services:   s.names.services,
+		OfBackends: s.BackendDeploys.List,
+	})
+	return err
+}
+
 func (s *Service) openIncidents(ctx context.Context) (err error) {
-	o := s.o.Incidents
-	o.Lines = func(ctx context.Context) []api.Trouble { return s.API.Attention(ctx) }
-	o.Firing = s.Rules.Firing
-	o.Alert = s.Rules.Wake
-	o.IsLooping = func(groups []binnacle.Group) bool { return s.deploys.IsLooping(groups) }
-	o.Deploys = func(ctx context.Context, since, until time.Time) ([]api.Deploy, error) {
-		return s.deploys.List(ctx, since, until)
-	}
-	o.BackendDeploys = s.BackendDeploys.Within
-	o.Services = s.directory.get
-	o.Marks = s.marks.Table
-	p, spans := s.o.Pipeline, s.o.Status.TraceStore
+	o, p, spans := s.o.Incidents, s.o.Pipeline, s.o.Status.TraceStore
 	o.Dir = filepath.Join(s.o.DataDir, "incidents")
 	o.Store = s.o.Status.Store
 	o.Events = s.o.Status.Events
-	o.Metrics = s.o.Metrics
+	o.Log, o.Metrics = s.o.Log, s.o.Metrics
 	o.Incomplete = p.Activity.GroupIncompleteSince
 	o.Gateways = p.Senders
-	o.BackendNames = p.BackendNames
 	o.Traces = requests.Scanner{Store: spans, Declarations: p.Senders.Groups}
 	o.Requests = func(ctx context.Context, q api.RequestQuery) (api.RequestList, error) {
 		return requests.Find(ctx, spans, q, p.Senders.Groups()...)
 	}
 	o.HasReportedUsers = s.o.Status.UserHeader != ""
-	o.NodeNames = s.o.Status.Registry.Names
 	o.IsDeclared = func(g binnacle.Group) bool {
 		return slices.ContainsFunc(p.Senders.Groups(), func(d api.Declaration) bool { return d.Group == g })
+	}
+	o.IsLooping = s.deploys.IsLooping
+	o.Deploys = s.deploys.List
+	o.BackendDeploys = s.BackendDeploys.Within
+	o.Names = s.names.get
+	o.Marks = s.marks.Table
+	o.Changed = func(isNews bool) {
+		if isNews { // Changed rules read the gauge.
+			s.Rules.Wake()
+		}
+		s.bell.ring(isNews)
 	}
 	if s.Incidents, err = incident.Open(ctx, o); err != nil {
 		return err
@@ -237,35 +213,15 @@ func (s *Service) openSilences(ctx context.Context) (err error) {
 	s.Silences, err = silences.Open(ctx, silences.Options{
 		State:    s.o.Status.Store,
 		History:  s.Incidents,
-		Firing:   s.firing,
+		Firing:   func() []api.Alert { return s.Rules.Results().Firing },
 		Rules:    s.Rules.Groups,
-		Account:  func(a api.Alert) (api.Incident, bool) { return s.fixed.Places(a) },
 		Services: s.o.Pipeline.Senders.Directory,
-		Known:    func(ctx context.Context) filters.Known { return s.API.Catalog().Known(ctx) },
-		Backends: s.o.Pipeline.BackendNames,
+		Known:    s.API.Catalog().Known,
+		Names:    s.names.get,
 		Interval: s.intervalOf,
 		Cluster:  s.o.Cluster,
-		Log:      s.o.Receivers.Log.With("component", "alerts"),
-		NodeName: func(id binnacle.NodeID) string {
-			record, _ := s.o.Status.Registry.Record(id)
-			return cmp.Or(record.Name, string(id))
-		},
-	})
-	return err
-}
-
-func (s *Service) openStandby(ctx context.Context) (err error) {
-	log := s.o.Receivers.Log.With("component", "alerts")
-	s.Standby, err = standby.Open(ctx, standby.Options{
-		State:        s.o.Status.Store,
-		DataDir:      s.o.DataDir,
-		Reporting:    s.o.Pipeline.Senders.Reporting,
-		IsUnreported: s.Incidents.IsUnreported,
-		Services:     s.directory.get,
-		Record: func(ctx context.Context, actor, message string) {
-			eventsink.Sink{Events: s.o.Status.Events, Log: log}.Record(ctx, api.Event{Kind: events.StateConfirmed, Actor: actor, Message: message})
-		},
-		Log: log,
+		Changed:  func() { s.bell.ring(false) },
+		Log:      s.o.Log.With("component", "alerts"),
 	})
 	return err
 }
@@ -279,50 +235,87 @@ func (s *Service) intervalOf(g binnacle.Group) time.Duration {
 	return 0
 }
 
-// openStatus builds the list of what is wrong, and gives it to the alert rules as gauges.
-func (s *Service) openStatus() {
-	o, p := s.o.Status, s.o.Pipeline
-	o.Metrics = p.Metrics
-	o.Traces = p.Traces
-	o.Activity = p.Activity
-	o.Senders = p.Senders
-	o.BackendNames = p.BackendNames
-	o.Notifier = s.Notifier
-	o.Silences = s.Silences
-	o.Objectives = s.o.Objectives
-	o.MarkCounts = s.marks.Counts
-	o.Firing = s.firing
-	o.Incidents = s.Incidents
-	o.History = s.Incidents
-	s.API = operatorapi.New(o)
-	s.API.Add(p.Features()...)
-	s.API.Add(
-		s.deploys.Feature(),
-		s.BackendDeploys.Feature(),
-		s.fixed.Feature(),
-		s.Incidents.Feature(),
-		marking.API{Marks: s.marks, Known: s.API.Catalog().Known, Try: s.Incidents.TryMarks}.Feature(),
-		s.Standby.Feature(),
-		weekly.API{Writer: s.weeklyWriter(), Audience: s.Notifier.Audience}.Feature(),
-		silences.API{Silences: s.Silences, History: s.Incidents}.Feature(),
-		feature.Feature{Name: "incidents", Run: s.Incidents.Run},
-		feature.Feature{Name: "alert rules", Run: s.Rules.Run},
-		feature.Feature{Name: "alert receivers", Run: s.Notifier.Run},
-	)
-	s.o.Metrics.RegisterMetricsWriter(s.API.WriteGauges)
-	s.o.Metrics.RegisterMetricsWriter(s.writeNames)
+func (s *Service) openObjectives(ctx context.Context) (err error) {
+	o := s.o.Objectives
+	o.State = s.o.Status.Store
+	o.Services = s.o.Pipeline.Senders.Directory
+	o.Rollouts = s.o.Incidents.Rollouts
+	o.Incidents = s.Incidents.List
+	o.History = objectives.History{Episodes: s.Incidents.Episodes, Planned: s.Silences.Planned, Held: s.Silences.Held}
+	o.Evaluated = s.Incidents.SetBudgets
+	o.Log, o.Metrics = s.o.Log, s.o.Metrics
+	s.Objectives, err = objectives.Open(ctx, o)
+	return err
 }
 
-func (s *Service) weeklyWriter() weekly.Writer {
-	return weekly.Writer{
+func (s *Service) openStandby(ctx context.Context) (err error) {
+	log := s.o.Log.With("component", "alerts")
+	s.Standby, err = standby.Open(ctx, standby.Options{
+		State:        s.o.Status.Store,
+		DataDir:      s.o.DataDir,
+		Reporting:    s.o.Pipeline.Senders.Reporting,
+		IsUnreported: s.Incidents.IsUnreported,
+		Services:     s.names.services,
+		Record: func(ctx context.Context, actor, message string) {
+			eventsink.Sink{Events: s.o.Status.Events, Log: log}.Record(ctx, api.Event{Kind: events.StateConfirmed, Actor: actor, Message: message})
+		},
+		Log: log,
+	})
+	return err
+}
+
+func (s *Service) openNotifier(context.Context) (err error) {
+	s.weekly = weekly.Writer{
 		Ready:        s.o.Incidents.Ready,
-		Availability: s.o.Objectives.Availability,
-		Objectives:   s.o.Objectives.List,
+		Availability: s.Objectives.Availability,
+		Objectives:   s.Objectives.List,
 		Traffic:      s.API.ReadTraffic,
 		Incidents:    s.Incidents.List,
 		Deploys:      s.deploys.List,
 		Rollouts:     s.o.Incidents.Rollouts,
 		Silences:     s.Silences.InForce,
-		Services:     s.directory.get,
+		Services:     s.names.services,
 	}
+	o := s.o.Receivers
+	o.Store = s.o.Status.Store
+	o.Labels = map[string]string{"cluster": s.o.Cluster}
+	o.Instance = s.o.Status.Name
+	o.Voice = s.Standby.Voice
+	o.Services = s.names.services
+	o.WriteWeekly = s.weekly.Write
+	o.Sent = func(ctx context.Context, id, text string) error {
+		return s.Incidents.Append(ctx, id, api.TimelineEntry{Kind: "notified", Text: text})
+	}
+	o.Log, o.Metrics = s.o.Log, s.o.Metrics
+	if s.Notifier, err = notify.Open(o); err != nil {
+		return fmt.Errorf("set up the alert receivers: %w", err)
+	}
+	return nil
+}
+
+// addFeatures gives the API the routes and the loops, and the alert rules their gauges.
+func (s *Service) addFeatures() {
+	s.Status = s.API.AddStatus(operatorapi.Status{
+		List: s.List, Notifier: s.Notifier, Incidents: s.Incidents, SpentBudgets: s.Objectives.SpentBudgets, MarkCounts: s.marks.Counts,
+	})
+	toRecord := func(ctx context.Context) ([]api.Trouble, []api.Alert) {
+		return s.List().ForHistory(s.Status.Attention(ctx))
+	}
+	s.API.Add(s.o.Pipeline.Features()...)
+	s.API.Add(
+		s.deploys.Feature(),
+		s.BackendDeploys.Feature(),
+		s.Incidents.Feature(),
+		marking.API{Marks: s.marks, Known: s.API.Catalog().Known, Try: s.Incidents.TryMarks}.Feature(),
+		objectives.API{Objectives: s.Objectives, Resolve: s.API.ResolveFilters}.Feature(),
+		s.Standby.Feature(),
+		weekly.API{Writer: s.weekly, Audience: s.Notifier.Audience}.Feature(),
+		silences.API{Silences: s.Silences, History: s.Incidents}.Feature(),
+		feature.Feature{Name: "incidents", Run: func(ctx context.Context) error { return s.Incidents.Run(ctx, toRecord) }},
+		feature.Feature{Name: "alert rules", Run: s.Rules.Run},
+		feature.Feature{Name: "notifications", Run: s.tell},
+		feature.Feature{Name: "alert receivers", Run: s.Notifier.Run},
+	)
+	s.o.Metrics.RegisterMetricsWriter(s.Status.WriteGauges)
+	s.o.Metrics.RegisterMetricsWriter(s.names.write)
 }

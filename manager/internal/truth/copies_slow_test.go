@@ -86,7 +86,7 @@ func (r *restored) wantSilence(when string) {
 }
 
 func (r *restored) saysItIsSilent() bool {
-	return slices.ContainsFunc(r.api.Attention(r.t.Context()), func(t api.Trouble) bool { return strings.Contains(t.Text, "is silent") })
+	return slices.ContainsFunc(r.oncall.Status.Attention(r.t.Context()), func(t api.Trouble) bool { return strings.Contains(t.Text, "is silent") })
 }
 
 // keysOf returns those of the events with an action that PagerDuty has got.
@@ -136,8 +136,7 @@ func TestACopySpeaksForNobody(t *testing.T) {
 		// Somebody confirms by mistake, and then closes the incidents of the copy.
 		drill.confirm()
 		c.failBilling(time.Minute)
-		for _, in := range drill.incidents.Current() {
-			drill.silences.Mark(&in)
+		for _, in := range drill.oncall.List().Current {
 			_, err := drill.silences.Acknowledge(c.t.Context(), in, "ann", "")
 			check(c.t, err)
 		}

@@ -24,19 +24,18 @@ func onInternet(n *internet) func(*manager) {
 	return func(m *manager) {
 		m.receivers.Webhooks, m.network = nil, n
 		m.openMore = func(ctx context.Context) {
-			var store *receivers.Store
-			heart := heartbeat.New(heartbeat.Options{
-				Stored: func() heartbeat.Stored { return store.Watchdog() }, Transport: n, Log: m.log, Metrics: m.ownMetrics,
-				Rules: m.oncall.Rules.Groups, Receivers: m.oncall.Notifier.Receivers, Calls: m.oncall.Notifier.Calls(),
-				Leads: m.state.Leads, CutOffSince: func() time.Time { return time.Time{} },
-			})
 			store, err := receivers.Open(ctx, receivers.Options{
-				State: m.state, Notifier: m.oncall.Notifier, LastHeartbeat: heart.Last, WhyWithheld: heart.WhyWithheld, Log: m.log,
+				State: m.state, Notifier: m.oncall.Notifier, Log: m.log,
 				CompleteURL: func(address string) string { return address },
 				Record:      func(context.Context, api.Event) {},
 			})
 			check(m.t, err)
-			m.api.Add(heart.Feature(), store.Feature())
+			heart := heartbeat.New(heartbeat.Options{
+				Stored: store.Watchdog, Transport: n, Log: m.log, Metrics: m.ownMetrics,
+				Rules: m.oncall.Rules.Groups, Receivers: m.oncall.Notifier.Receivers, Calls: m.oncall.Notifier.Calls(),
+				Leads: m.state.Leads, CutOffSince: func() time.Time { return time.Time{} },
+			})
+			m.api.Add(heart.Feature(), store.Feature(heart))
 		}
 	}
 }

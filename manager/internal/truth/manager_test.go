@@ -68,6 +68,8 @@ type manager struct {
 	log             *slog.Logger
 	discardsSamples bool
 	maxStockSeries  int
+	// ruleFile replaces the built-in rules, unless it is empty.
+	ruleFile string
 
 	// The control state outlasts a restart.
 	state     *state.Store
@@ -193,9 +195,10 @@ func (m *manager) start() {
 		traffic.Embedded
 		tally.Progress
 	}{traffic.Embedded{Store: p.Metrics}, p.Activity}
-	verdicts := m.openObjectives(ctx)
-	m.openOnCall(ctx, replicator)
-	m.api.Add(m.objectives.Feature())
+	// The store for the verdicts of nodes stays empty.
+	verdicts, err := consumers.Open(consumers.Options{Dir: filepath.Join(m.dir, consumers.Folder), Log: m.log})
+	check(m.t, err)
+	m.openOnCall(ctx, replicator, verdicts)
 	if m.openMore != nil {
 		m.openMore(ctx)
 	}
@@ -223,28 +226,12 @@ func (m *manager) start() {
 	}
 }
 
-// openObjectives returns the store for the verdicts of nodes, which stays empty.
-func (m *manager) openObjectives(ctx context.Context) *consumers.Store {
-	verdicts, err := consumers.Open(consumers.Options{Dir: filepath.Join(m.dir, consumers.Folder), Log: m.log})
-	check(m.t, err)
-	m.objectives.Objectives, err = objectives.Open(ctx, objectives.Options{
-		Store: verdicts, State: m.state, Services: m.pipeline.Senders.Directory, Rollouts: m.view.Rollout.Rollouts, Log: m.log, Metrics: m.ownMetrics,
-		Traffic: func() traffic.Reader { return traffic.Reader{Metrics: m.telemetry} },
-		Incidents: func(ctx context.Context, since, until time.Time) ([]api.Incident, error) {
-			return m.incidents.List(ctx, since, until)
-		},
-	})
-	check(m.t, err)
-	m.objectives.Resolve = m.catalog().ResolveEncoded
-	return verdicts
-}
-
 func (m *manager) catalog() *filters.Catalog {
 	return &filters.Catalog{Metrics: m.telemetry, Services: m.pipeline.Senders.Directory, BackendNames: m.pipeline.BackendNames}
 }
 
 // openOnCall opens the incidents, the status, the rules and the receivers with their default settings.
-func (m *manager) openOnCall(ctx context.Context, replicator *replication.Replicator) {
+func (m *manager) openOnCall(ctx context.Context, replicator *replication.Replicator, verdicts *consumers.Store) {
 	p := m.pipeline
 	usage := &limits.Watch{
 		Metrics: p.Metrics, Activity: p.Activity, Dir: m.dir,
@@ -260,7 +247,7 @@ func (m *manager) openOnCall(ctx context.Context, replicator *replication.Replic
 	s, err := oncall.Open(ctx, oncall.Options{
 		Incidents: incident.Options{
 			Traffic: m.telemetry, Rollouts: m.view.Rollout.Rollouts, Ready: replicator.Ready, Leads: m.state.Leads,
-			CutOff: func() bool { return false }, Budgets: m.objectives.Objectives, Log: m.log,
+			CutOff: func() bool { return false },
 		},
 		Status: operatorapi.Options{
 			Store: m.state, Events: m.events, Registry: m.view.Registry, Keeper: m.view.Keeper, Rollout: m.view.Rollout,
@@ -270,23 +257,27 @@ func (m *manager) openOnCall(ctx context.Context, replicator *replication.Replic
 		},
 		Rules: evaluator.Options{
 			Now:      func() time.Time { return time.Now().Add(time.Duration(m.clockOffset.Load())) },
-			Interval: 15 * sec, WriteOwn: m.ownMetrics.WritePrometheus, Appendable: p.Metrics.RuleAppendable(), Log: m.log,
+			Interval: 15 * sec, WriteOwn: m.ownMetrics.WritePrometheus, Appendable: p.Metrics.RuleAppendable(), RulesFile: m.ruleFile,
 		},
 		Receivers: notify.Options{
 			Settings:  m.receivers,
-			Transport: cmp.Or[http.RoundTripper](m.network, &m.inboxes), Dir: filepath.Join(m.dir, "alerts"), Log: m.log,
+			Transport: cmp.Or[http.RoundTripper](m.network, &m.inboxes), Dir: filepath.Join(m.dir, "alerts"),
 		},
-		Pipeline:   p,
-		Objectives: m.objectives.Objectives,
-		DataDir:    m.dir,
-		Cluster:    "truth",
-		Metrics:    m.ownMetrics,
+		Pipeline: p,
+		Objectives: objectives.Options{
+			Store: verdicts, Fleet: new(objectives.Fleet), Traffic: func() traffic.Reader { return traffic.Reader{Metrics: m.telemetry} },
+		},
+		Log:     m.log,
+		DataDir: m.dir,
+		Cluster: "truth",
+		Metrics: m.ownMetrics,
 	})
 	check(m.t, err)
 	m.oncall = s
 	m.incidents = s.Incidents
 	m.silences = s.Silences
 	m.api = s.API
+	m.objectives = objectives.API{Objectives: s.Objectives, Resolve: m.catalog().ResolveEncoded}
 }
 
 // alone is a group of one manager.
@@ -339,7 +330,7 @@ func (m *manager) addRoutes() {
 		return m.api.Features()[slices.IndexFunc(m.api.Features(), func(f feature.Feature) bool { return f.Name == name })]
 	}
 	for _, f := range []feature.Feature{
-		named("overview"), named("deploys"), named("weekly message"), named("marks"),
+		named("overview"), named("deploys"), named("weekly message"), named("marks"), named("alerts"),
 		traffic.API{Reader: traffic.Reader{Metrics: m.telemetry, Recent: new(tally.Recent)}, Catalog: m.catalog(), Services: m.view.Services, Names: names}.Feature(),
 		live.API{Activity: m.view.Activity, ServiceAt: names.NameOf}.Feature(),
 		nodes.API{View: m.view}.Feature(),

@@ -66,8 +66,7 @@ func (w *team) acknowledge() {
 	if !w.manager.running {
 		return
 	}
-	for _, in := range w.manager.incidents.Current() {
-		w.manager.silences.Mark(&in)
+	for _, in := range w.manager.oncall.List().Current {
 		if in.ID != "" && in.Until.IsZero() && in.Severity == api.Critical && in.Acknowledged == nil {
 			_, err := w.manager.silences.Acknowledge(w.t.Context(), in, "operator", "")
 			check(w.t, err)

@@ -67,9 +67,12 @@ func (a API) seen(ctx context.Context, c api.Cluster, nodes []api.Node) *health.
 	if a.Limits != nil {
 		limits = a.Limits()
 	}
+	list := a.List()
 	seen := &health.Seen{
 		Now: time.Now(), Started: a.Started, Nodes: nodes, Rollouts: rollouts, License: c.License,
-		Managers: slices.Concat(a.Troubles(nodes), a.unknownTroubles(), a.refusedTroubles(), limits), CutOff: a.CutOffSince(), Alerts: a.Alerts(), Remotes: c.Remotes, Incidents: a.Incidents(),
+		Managers: slices.Concat(a.Troubles(nodes), list.Lines, a.unknownTroubles(), a.refusedTroubles(), limits), CutOff: a.CutOffSince(), Remotes: c.Remotes, Incidents: list.Current,
+		Alerts:        api.Alerts{Firing: list.Alerts(), Receivers: a.Notifier.Receivers(), Silent: a.Notifier.IsSilent()},
+		SilencedUntil: func(g binnacle.Group) time.Time { return list.Silences.SilencedUntil(g, list.Now) },
 	}
 	if a.Senders != nil {
 		seen.Senders, seen.Refused = a.Senders.Others(), a.Senders.Refusals()

@@ -30,11 +30,8 @@ func (a API) getHeadline(r *http.Request) (api.Headline, error) {
 	}
 	troubles := health.Troubles(seen)
 	seen.NameOf = feature.Namer(r)
-	seen.SilencedUntil = a.SilencedUntil
 	seen.SpentBudgets = a.SpentBudgets
-	if a.MarkCounts != nil {
-		seen.MarkCounts = a.MarkCounts()
-	}
+	seen.MarkCounts = a.MarkCounts()
 	seen.StoresNothing = a.Metrics != nil && a.Metrics.ReadOnly()
 	all := health.Services(seen, troubles, byGroup, deploys)
 	rows := feature.KeepSelected(r, all, func(s api.ServiceHeadline) binnacle.Group { return s.Group })

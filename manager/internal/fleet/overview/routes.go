@@ -11,12 +11,14 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/alerting/notify"
 	"github.com/binnacle-project/binnacle/internal/logs/events"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/fleet/nodes"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/notifications"
 	"github.com/binnacle-project/binnacle/manager/peering"
 )
 
@@ -35,17 +37,15 @@ type API struct {
 	Addresses   func() (operators, nodes string)
 	Managers    func() api.ManagerGroup
 	CutOffSince func() time.Time
-	Alerts      func() api.Alerts
-	Incidents   func() []api.Incident
+	List        func() notifications.List
+	Notifier    *notify.Notifier
 	Troubles    func([]api.Node) []api.Trouble // of all features
 	Remotes     func() []api.Remote            // may be nil
 	Limits      func() []api.Trouble           // may be nil
 	LastMinute  func(context.Context, api.TrafficQuery) (api.TrafficList, error)
-	// SilencedUntil returns the end of the silences that hold back any outage of a group, or zero.
-	SilencedUntil func(binnacle.Group) time.Time
 	// SpentBudgets returns the names of the objectives of a group that are missed.
 	SpentBudgets func(binnacle.Group) []string
-	// MarkCounts returns how many marks of endpoints each group has. It may be nil.
+	// MarkCounts returns how many marks of endpoints each group has.
 	MarkCounts func() map[binnacle.Group]int
 	// LatestDeploys returns the last deploy of each group.
 	LatestDeploys func(context.Context) ([]api.Deploy, error)

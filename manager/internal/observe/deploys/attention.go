@@ -93,18 +93,20 @@ func (w *Watcher) IsLooping(groups []binnacle.Group) bool {
 	return slices.ContainsFunc(w.attention(nil), func(t api.Trouble) bool { return slices.Contains(groups, t.Group) })
 }
 
-// Review is notify.Options.Review for the alerts about crash loops. Their accounts have the times of the restarts,
-// which the alert lags behind by minutes.
-func (w *Watcher) Review(a api.Alert, _ bool) (api.Incident, bool) {
-	if !alerting.IsTroubleRule(a.Name()) || a.Labels["trouble"] != crashLoopTrouble {
-		return api.Incident{}, false
-	}
+// IsOfCrashLoop reports whether an alert tells of one.
+func IsOfCrashLoop(a api.Alert) bool {
+	return alerting.IsTroubleRule(a.Name()) && a.Labels["trouble"] == crashLoopTrouble
+}
+
+// CrashLoop tells of the crash loop in a group, with the times of its restarts. Its alert, which began at a time, lags
+// behind those by minutes. The result has no sentence while too little is known. It reports false if there was none.
+func (w *Watcher) CrashLoop(g binnacle.Group, alerted time.Time) (api.Incident, bool) {
 	var account api.Incident
 	for of, f := range w.fleets {
-		if string(of.group) != a.Labels[binnacle.LabelGroup] {
+		if of.group != g {
 			continue
 		}
-		own, ok := w.accountOf(of, f, a.Since)
+		own, ok := w.accountOf(of, f, alerted)
 		if ok && own.Until.IsZero() {
 			return own, true
 		}

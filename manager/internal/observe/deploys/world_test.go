@@ -36,6 +36,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/observe/pipeline"
 	trafficapi "github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
 	"github.com/binnacle-project/binnacle/manager/peering"
 	"github.com/binnacle-project/binnacle/manager/replication"
 	"github.com/binnacle-project/binnacle/membership"
@@ -176,16 +177,17 @@ func (w *world) startManager() {
 	counts := trafficapi.Embedded{Store: p.Metrics}
 	w.incidents = must(incident.Open(ctx, incident.Options{
 		Dir: filepath.Join(w.dir, "incidents"), Store: w.state, Events: w.events, Log: log, Metrics: set,
-		Gateways: p.Senders, Incomplete: p.Activity.GroupIncompleteSince, NodeNames: w.registry.Names,
+		Gateways: p.Senders, Incomplete: p.Activity.GroupIncompleteSince, Names: func() wording.Names { return wording.Names{} },
 		Traffic: counts, Ready: replicator.Ready, Leads: w.state.Leads,
 		Rollouts: func(context.Context) ([]api.Rollout, error) { return nil, nil },
-		Lines:    func(context.Context) []api.Trouble { return nil },
-		Firing:   func() []api.Alert { return nil },
 		CutOff:   func() bool { return false },
-		Alert:    func() {},
+		Changed:  func(bool) {},
 	}))
 	p.Watch(w.incidents)
-	features := append(p.Features(), feature.Feature{Run: w.incidents.Run})
+	watch := func(ctx context.Context) error {
+		return w.incidents.Run(ctx, func(context.Context) ([]api.Trouble, []api.Alert) { return nil, nil })
+	}
+	features := append(p.Features(), feature.Feature{Run: watch})
 	for i := range w.watchers {
 		leads := func() bool {
 			at := w.handoverAt.Load()

@@ -204,3 +204,15 @@ func (p *Pipeline) causeOfDelay(g *lateGateway, now time.Time) string {
 	}
 	return "no exports arrive"
 }
+
+// SpreadOf returns the longest interval of a group's unmanaged gateways, over which the store spreads each of their
+// exports. Nodes export at the end of each step.
+func (p *Pipeline) SpreadOf(g binnacle.Group) (spread time.Duration) {
+	store := p.Metrics.Traffic()
+	for _, d := range store.Deliveries() {
+		if d.Group == g && !d.Managed {
+			spread = max(spread, store.Interval(d.Node), tally.Step)
+		}
+	}
+	return spread
+}

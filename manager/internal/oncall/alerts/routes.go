@@ -1,26 +1,24 @@
-// Package alerts shows operators the alerts that fire, and sends test alerts. Package alerting
-// evaluates the rules and notifies the receivers.
+// Package alerts shows operators the alerts that fire, and sends test alerts. Package notifications
+// decides which those are.
 package alerts
 
 import (
 	"net/http"
-	"slices"
 	"strings"
-	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/alerting"
 	"github.com/binnacle-project/binnacle/internal/alerting/notify"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/notifications"
 )
 
 // API serves the alerts.
 type API struct {
-	Firing   func() []api.Alert
+	List     func() notifications.List
 	Notifier *notify.Notifier
-	Silences *silences.Store // may be nil
 }
 
 // Feature declares the routes.
@@ -51,26 +49,13 @@ func (a API) hints([]api.Node) (lines []api.Trouble) {
 	return lines
 }
 
-// Current returns the alerts that fire and the state of their receivers.
-func (a API) Current() api.Alerts {
-	return api.Alerts{Firing: a.Firing(), Receivers: a.Notifier.Receivers(), Silent: a.Notifier.IsSilent()}
-}
-
 func (a API) getAlerts(r *http.Request) (api.Alerts, error) {
 	selected := feature.Selected(r)
-	out := a.Current()
-	out.Notices = selected.Notices
-	if a.Silences == nil {
-		return out, nil
-	}
-	firing := out.Firing
-	out.Firing = slices.Clone(firing[:0])
-	for _, alert := range firing {
-		in, _ := a.Silences.Incident(alert, "")
-		if selected.Groups.HasAny(a.Silences.Concerned(alert, in)) {
-			alert.SilencedBy = a.Silences.Matching(alert, in, time.Now())
-			alert.OpenAt = a.Notifier.OpenAt(alert)
-			out.Firing = append(out.Firing, alert)
+	out := api.Alerts{Firing: []api.Alert{}, Receivers: a.Notifier.Receivers(), Silent: a.Notifier.IsSilent(), Notices: selected.Notices}
+	for _, n := range a.List().Firing(alerting.Programs) {
+		if selected.Groups.HasAny(n.Groups) {
+			n.OpenAt = a.Notifier.OpenAt(n.Alert)
+			out.Firing = append(out.Firing, n.Alert)
 		}
 	}
 	return out, nil

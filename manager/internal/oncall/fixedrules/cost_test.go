@@ -3,6 +3,7 @@ package fixedrules
 import (
 	"context"
 	"fmt"
+	"maps"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -15,8 +16,8 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/testing/tallytest"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/importance"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
+	"github.com/binnacle-project/binnacle/internal/wait/sleep"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/episodes"
 )
 
 // readTime is what each read of a largeFleet takes.
@@ -26,9 +27,10 @@ const readTime = 20 * time.Millisecond
 type largeFleet struct {
 	tallytest.Store
 
-	mu     sync.Mutex // guards what follows
-	busy   time.Duration
-	firing []api.Alert
+	mu        sync.Mutex // guards what follows
+	busy      time.Duration
+	firing    map[episodes.Rule]Inquiry
+	incidents map[episodes.Rule]episodes.Steady
 }
 
 func (f *largeFleet) Traffic() tally.Store { return f }
@@ -53,7 +55,7 @@ func (f *largeFleet) busyWithin(d time.Duration) float64 {
 }
 
 // fail stores half an hour before and after now, in which a backend fails from a time on. It fires that backend's rule.
-func (f *largeFleet) fail(backend binnacle.BackendID, since time.Time) api.Alert {
+func (f *largeFleet) fail(backend binnacle.BackendID, since time.Time) episodes.Rule {
 	const reach = 30 * time.Minute
 
 	now := time.Now().Truncate(tally.Step)
@@ -75,39 +77,42 @@ func (f *largeFleet) fail(backend binnacle.BackendID, since time.Time) api.Alert
 	a := api.Alert{Labels: labels, Since: now, Redundant: true}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.firing = append(f.firing, a)
-	return a
+	rule, _ := RuleOf(a)
+	f.firing[rule] = Inquiry{Alert: a, Fires: true, IsRaised: true}
+	return rule
 }
 
-func (f *largeFleet) startReviewer(t *testing.T) *Reviewer {
-	r := New(Options{
-		Traffic: f,
-		Firing: func() []api.Alert {
-			f.mu.Lock()
-			defer f.mu.Unlock()
-			return append([]api.Alert(nil), f.firing...)
-		},
-		Marks:     func() importance.Table { return importance.Table{} },
-		Pending:   func() []api.Alert { return nil },
-		Incidents: func() []api.Incident { return nil },
-		Describe: func(in api.Incident, _ wording.Failures) api.Incident {
-			in.Summary = []api.Phrase{{Text: "Requests fail."}}
-			return in
-		},
-		Wake: func() {},
-		Log:  testkit.Log(t),
-	})
-	var running sync.WaitGroup
-	running.Go(func() { _ = r.run(t.Context()) })
-	t.Cleanup(running.Wait)
-	return r
+// follow takes the rounds of a Watcher.
+func (f *largeFleet) follow(t *testing.T) {
+	var found Findings
+	var state episodes.State
+	for sleep.For(t.Context(), tally.Step) == nil {
+		f.mu.Lock()
+		round := Round{Now: time.Now(), Traffic: f, Inquiries: maps.Clone(f.firing), Incidents: state.Steady}
+		f.mu.Unlock()
+		found, _ = Find(t.Context(), found, round) // The store does not fail.
+		facts := episodes.Facts{Now: round.Now, SteadyFindings: map[episodes.Rule]episodes.SteadyFinding{}}
+		for rule, one := range found.ByRule {
+			facts.SteadyFindings[rule] = one.SteadyFinding
+		}
+		state = episodes.Make(state, facts)
+		f.mu.Lock()
+		f.incidents = state.Steady
+		f.mu.Unlock()
+	}
 }
 
-func TestAnOutageOfManyBackendsCostsLittleAndDelaysNoAccount(t *testing.T) {
+func (f *largeFleet) isTold(rule episodes.Rule) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.incidents[rule].Severity == api.Critical
+}
+
+func TestAnOutageOfManyBackendsCostsLittleAndDelaysNoIncident(t *testing.T) {
 	const (
 		backends = 30
 		maxBusy  = 0.02
-		round    = reviewEvery + 5*time.Second
+		round    = tally.Step + 5*time.Second
 	)
 	for name, c := range map[string]struct {
 		age time.Duration
@@ -119,20 +124,18 @@ func TestAnOutageOfManyBackendsCostsLittleAndDelaysNoAccount(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := new(largeFleet)
-				r := f.startReviewer(t)
-				isTold := func(a api.Alert) bool {
-					account, _ := r.Review(a, false)
-					return account.Severity == api.Critical
-				}
+				f := &largeFleet{firing: map[episodes.Rule]Inquiry{}}
+				var running sync.WaitGroup
+				running.Go(func() { f.follow(t) })
+				t.Cleanup(running.Wait)
 				begin := time.Now()
-				var last api.Alert
+				var last episodes.Rule
 				for i := range backends {
 					last = f.fail(binnacle.BackendID(fmt.Sprint("backend-", i)), begin.Add(-c.age))
 				}
 				testkit.Step(round)
-				if got := isTold(last); got != (c.waitsFor == 0) {
-					t.Errorf("after one round: got an account %v", got)
+				if got := f.isTold(last); got != (c.waitsFor == 0) {
+					t.Errorf("after one round: got an incident %v", got)
 				}
 				if busy := f.busyWithin(5 * time.Minute); busy > maxBusy {
 					t.Errorf("reads took %.1f %% of the time; want at most %v %%", 100*busy, 100*maxBusy)
@@ -142,13 +145,13 @@ func TestAnOutageOfManyBackendsCostsLittleAndDelaysNoAccount(t *testing.T) {
 				for i := range 3 {
 					further := f.fail(binnacle.BackendID(fmt.Sprint("further-", i)), begin.Add(-time.Hour))
 					testkit.Step(round)
-					if !isTold(further) {
-						t.Errorf("further alert %d has no account after one round", i)
+					if !f.isTold(further) {
+						t.Errorf("further alert %d has no incident after one round", i)
 					}
 				}
 				testkit.Step(max(0, time.Until(begin.Add(c.waitsFor+round))))
-				if !isTold(last) {
-					t.Error("there is no account one round after the detector's time")
+				if !f.isTold(last) {
+					t.Error("there is no incident one round after the detector's time")
 				}
 			})
 		})

@@ -14,6 +14,9 @@ import (
 // KrakenD responds with 500 if a backend does with a 4xx, unless the file says otherwise. That is a flaw of the
 // setup and no outage, for as long as the endpoint also serves requests and the share does not rise.
 
+// adviceEvery is how often usual 4xx are looked at. They have stopped after adviceFor without a converted response.
+const adviceEvery, adviceFor = time.Minute, 24 * time.Hour
+
 // adviceOnConverted names the setting.
 const adviceOnConverted = `To pass that status on, set "return_error_code": true in the backend's "backend/http"`
 
@@ -32,11 +35,11 @@ func convertedShare(c *failures.Counts) harm.Ratio {
 }
 
 // unusualEndpoints returns those whose converted responses are not usual, with the share that would be.
-func (v *review) unusualEndpoints(ctx context.Context, recent failures.Traffic) (map[api.IncidentEndpoint]float64, error) {
+func (l *look) unusualEndpoints(ctx context.Context, recent failures.Traffic) (map[api.IncidentEndpoint]float64, error) {
 	// Fewer requests can all be for deleted records.
 	const minRequests = 5
 
-	if v.backend != "" { // The rule of a backend does not count a 4xx.
+	if l.Backend != "" { // The rule of a backend does not count a 4xx.
 		return nil, nil
 	}
 	unusual := map[api.IncidentEndpoint]float64{}
@@ -54,8 +57,8 @@ func (v *review) unusualEndpoints(ctx context.Context, recent failures.Traffic) 
 		return unusual, nil
 	}
 	// The rise can have begun before the window of the rule.
-	until := v.until().Add(-2 * window)
-	earlier, err := v.survey(ctx, serving, until.Add(-24*time.Hour).Truncate(time.Hour), until)
+	until := l.until().Add(-2 * window)
+	earlier, err := l.survey(ctx, serving, until.Add(-24*time.Hour).Truncate(time.Hour), until)
 	if err != nil {
 		return nil, err
 	}
@@ -90,22 +93,18 @@ func failedBeyond(unusual map[api.IncidentEndpoint]float64) count {
 	}
 }
 
-// advise returns the warning about a backend's usual 4xx, if there are some. wasTold says that people know of it.
-// It outlasts its alert, which comes and goes with a share near the threshold.
-func (v *review) advise(ctx context.Context, recent failures.Traffic, wasTold bool) (findings, error) {
+// advise finds a backend's usual 4xx, if there are some. They outlast their alert, which comes and goes with a share
+// near the threshold.
+func (l *look) advise(ctx context.Context, recent failures.Traffic) (Finding, error) {
 	// The advice is about all 5xx of its endpoints, so at most one such part may have other reasons.
 	const otherParts = 4
 
-	f := v.findings
-	f.reviewed = v.now
-	if wasTold {
-		return v.followAdvice(ctx, f)
-	}
+	f := l.last
 	// A share that has risen is no matter for advice, and the failures of a finished outage are none either.
-	if v.backend != "" || v.now.Sub(f.ended) < window || recent.Sum(nil, convertedOf).Share() < threshold/2 {
+	if l.Backend != "" || l.now.Sub(l.incident.Closed) < window || recent.Sum(nil, convertedOf).Share() < threshold/2 {
 		return f, nil
 	}
-	unusual, err := v.unusualEndpoints(ctx, recent)
+	unusual, err := l.unusualEndpoints(ctx, recent)
 	endpoints := slices.DeleteFunc(recent.Worst(threshold/2, convertedOf), func(e api.IncidentEndpoint) bool {
 		_, isUnusual := unusual[e]
 		hasOtherFailures := recent[e].Failed-recent[e].Converted > recent[e].Converted/otherParts
@@ -114,11 +113,11 @@ func (v *review) advise(ctx context.Context, recent failures.Traffic, wasTold bo
 	if err != nil || len(endpoints) == 0 {
 		return f, err
 	}
-	if isSteady, err := v.isSteady(ctx, endpoints); err != nil || !isSteady {
+	if isSteady, err := l.isSteady(ctx, endpoints); err != nil || !isSteady {
 		return f, err
 	}
-	advice, err := v.adviceOn(ctx, endpoints, v.until().Add(-window))
-	if err != nil || !advice.lasts() || advice.failures.MayHaveEnded() {
+	advice, err := l.adviceOn(ctx, endpoints, l.until().Add(-window))
+	if err != nil || advice.Harmed == 0 || advice.MayHaveEnded() {
 		return f, err
 	}
 	return advice, nil
@@ -126,54 +125,45 @@ func (v *review) advise(ctx context.Context, recent failures.Traffic, wasTold bo
 
 // isSteady reports whether some endpoints have both served and converted in each half of the window. The remains of an
 // outage have not.
-func (v *review) isSteady(ctx context.Context, endpoints []api.IncidentEndpoint) (bool, error) {
-	halves, err := v.survey(ctx, endpoints, v.until().Add(-window), v.until().Add(-window/2), v.until())
+func (l *look) isSteady(ctx context.Context, endpoints []api.IncidentEndpoint) (bool, error) {
+	halves, err := l.survey(ctx, endpoints, l.until().Add(-window), l.until().Add(-window/2), l.until())
 	return !slices.ContainsFunc(halves, func(t failures.Traffic) bool {
 		return t.Sum(endpoints, convertedOf).Harmed == 0 || t.Sum(endpoints, servedOf).Harmed == 0
 	}), err
 }
 
-// adviceOn returns the warning about the failures of some endpoints since a time. It has no account if there are none.
-func (v *review) adviceOn(ctx context.Context, endpoints []api.IncidentEndpoint, since time.Time) (findings, error) {
-	f := findings{query: failures.Query{Scope: v.scope(endpoints)}, reviewed: v.now}
-	if err := v.measure(ctx, &f, since, since); err != nil || f.failures.Harmed == 0 {
-		return f, err
-	}
-	f.failures.Advice = adviceOnConverted
-	in := v.accountOf(&f)
-	in.Severity = api.Warning
-	in.Since = v.alert.Since
-	f.account = v.Describe(in, f.failures)
-	return f, nil
+// adviceOn measures the failures of some endpoints since a time, as usual ones.
+func (l *look) adviceOn(ctx context.Context, endpoints []api.IncidentEndpoint, since time.Time) (Finding, error) {
+	f := l.anew(failures.Query{Scope: l.scope(endpoints)})
+	f.Advice = adviceOnConverted
+	err := l.measure(ctx, &f, since, since)
+	return f, err
 }
 
-// followAdvice ends the warning when a backend's 4xx reaches clients, or when there has been none for long.
-func (v *review) followAdvice(ctx context.Context, f findings) (findings, error) {
+// followAdvice notes when a backend's 4xx reaches clients, or when there has been none for long.
+func (l *look) followAdvice(ctx context.Context) (Finding, error) {
 	// So many 4xx would not all be missing by chance.
 	const enoughMissing = 20
 
-	until := v.until()
+	f, until := l.last, l.until()
 	endpoints := f.query.Endpoints
 	edges := []time.Time{until.Add(-adviceFor).Truncate(time.Hour), until.Add(-lookBack), until}
-	steps, err := v.survey(ctx, endpoints, edges...)
+	steps, err := l.survey(ctx, endpoints, edges...)
 	if err != nil {
 		return f, err
 	}
-	if !f.lasts() { // The manager has restarted.
+	if !l.incident.Lasts() { // The manager has restarted.
 		for i, t := range slices.Backward(steps) {
 			if endpoints := t.Worst(threshold/2, convertedOf); len(endpoints) > 0 {
-				return v.adviceOn(ctx, endpoints, edges[i])
+				return l.adviceOn(ctx, endpoints, edges[i])
 			}
 		}
-		return v.gone(), nil
+		return l.anew(failures.Query{}), nil
 	}
 	day, lately := steps[0].Sum(endpoints, convertedOf), steps[1].Sum(endpoints, convertedOf)
-	isMissing := lately.Requests*f.failures.Share >= enoughMissing || day.Harmed == 0
+	isMissing := lately.Requests*f.Share >= enoughMissing || day.Harmed == 0
 	if lately.Harmed == 0 && isMissing {
-		in := f.account
-		in.Until = until.Add(-lookBack).UTC()
-		f.account = v.Describe(in, f.failures)
-		f.ended = v.now
+		f.MissingSince, f.Measured = until.Add(-lookBack), l.now
 	}
 	return f, nil
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/alerting/notify"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/notifications"
 )
 
 // service is a watchdog or a receiver without a socket.
@@ -107,9 +108,16 @@ func (m *manager) start(t *testing.T, net network, webhooks ...string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	evaluated := make(chan struct{}, 1)
 	rules, err := evaluator.New(evaluator.Options{
 		RulesFile: file(t, testRules), Interval: 10 * time.Second, Query: m.query, WriteOwn: m.writeOwn,
-		Appendable: store, Queryable: store, Notify: notifier.Update, Log: log, Metrics: set,
+		Appendable: store, Queryable: store, Log: log, Metrics: set,
+		Evaluated: func() {
+			select {
+			case evaluated <- struct{}{}:
+			default:
+			}
+		},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -124,8 +132,19 @@ func (m *manager) start(t *testing.T, net network, webhooks ...string) {
 	}
 	m.heart = New(o)
 	m.Feature = m.heart.Feature()
+	tell := func(ctx context.Context) error {
+		for {
+			select {
+			case <-ctx.Done():
+				return nil
+			case <-evaluated:
+			}
+			facts := notifications.Facts{Now: time.Now(), Rules: rules.Results(), Recipients: notifier.Recipients()}
+			notifier.Update(notifications.Decide(notifications.List{}, facts).Notifications)
+		}
+	}
 	var wg sync.WaitGroup
-	for _, run := range []func(context.Context) error{notifier.Run, rules.Run, m.Run} {
+	for _, run := range []func(context.Context) error{notifier.Run, rules.Run, tell, m.Run} {
 		wg.Go(func() { _ = run(t.Context()) })
 	}
 	t.Cleanup(wg.Wait)

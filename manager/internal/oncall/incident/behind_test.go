@@ -88,7 +88,7 @@ func watchReference(t *testing.T, length time.Duration, delay func() time.Durati
 	}
 	running.Go(func() { _ = store.Run(t.Context()) })
 	running.Go(func() { _ = live.Run(t.Context()) })
-	running.Go(func() { _ = w.Run(t.Context()) })
+	running.Go(func() { _ = w.Run(t.Context(), noStatus) })
 	f := reference.New(1, reference.Small)
 	f.Disturb = func(r *reference.Request) bool { return r.At < length }
 	sim, err := f.Simulate(reference.Options{Sink: otlp.SinkFuncs{Metrics: func(_ context.Context, from binnacle.Origin, m *wire.Metrics) (otlp.Result, error) {

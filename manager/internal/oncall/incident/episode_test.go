@@ -1,7 +1,6 @@
 package incident
 
 import (
-	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -97,7 +96,7 @@ func TestAnotherCauseAfterTheEndIsAnotherIncident(t *testing.T) {
 		failAll(routes, counting(&failed[1], noConnection))()
 		f.run(3 * time.Minute)
 		first := f.history()[1]
-		if !f.watcher.withKey(first.Key).IsHeld || !first.AllClear.IsZero() {
+		if !f.watcher.state.Load().Incidents[0].IsHeld || !first.AllClear.IsZero() {
 			f.t.Error("the first incident has its all-clear while its endpoint fails")
 		}
 		failAll(routes, nil)()
@@ -217,11 +216,8 @@ func TestBadRolloutIsOneIncident(t *testing.T) {
 		f.run(30 * time.Second)
 		f.revision, f.rollouts[0].State, f.rollouts[0].Ended = 1, api.RolloutFailed, f.now
 		failAll(routes, nil)()
-		alert := api.Alert{Labels: map[string]string{"alertname": rolloutFailedRule, "group": simGroup}}
-		f.watcher.o.Firing = func() []api.Alert { return []api.Alert{alert} }
-		f.watcher.o.Lines = func(context.Context) []api.Trouble { return []api.Trouble{{Key: "rollout/r2", Severity: api.Critical}} }
 		f.run(12 * time.Minute)
-		if in := f.only(3); in.Rollout != "r2" || !in.News().Announced.IsZero() || !f.watcher.covers(alert) {
+		if in := f.only(3); in.Rollout != "r2" || !in.News().Announced.IsZero() || !f.watcher.IsBlamed(&f.rollouts[0]) {
 			f.t.Errorf("got %+v; want one message that names the rollout", in)
 		}
 	})

@@ -25,6 +25,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 	"github.com/binnacle-project/binnacle/internal/testing/tallytest"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
 )
 
 // A fleet plays one group of gateways to a Watcher, in scenes that a test sets up by hand. Package
@@ -53,6 +54,8 @@ type fleet struct {
 	follows bool
 	cutOff  bool
 	budgets budgets
+	// status is what the history records beside the traffic.
+	status Status
 	// expectedErr is an error with which the history may fail.
 	expectedErr error
 
@@ -126,7 +129,7 @@ func (f *fleet) restart() {
 	}
 	w, err := open(f.t.Context(), f.now, Options{
 		Dir: f.dir, Incomplete: func(binnacle.Group) time.Time { return time.Time{} }, Events: f, Store: f.store, Traffic: f.traffic,
-		NodeNames: noNames,
+		Names: noNames,
 		Endpoints: func(context.Context, binnacle.Group, binnacle.Revision) ([]api.Endpoint, error) {
 			return f.declared, nil
 		},
@@ -134,17 +137,18 @@ func (f *fleet) restart() {
 			return f.revoked != "" && (name == "" || name == f.revoked) && !since.After(f.revokedAt)
 		},
 		Rollouts: func(context.Context) ([]api.Rollout, error) { return f.rollouts, nil },
-		Lines:    func(context.Context) []api.Trouble { return nil }, Firing: func() []api.Alert { return nil },
-		Ready: func() bool { return true }, Leads: func() bool { return !f.follows }, CutOff: func() bool { return f.cutOff }, Alert: func() {}, Budgets: &f.budgets,
+		Ready:    func() bool { return true }, Leads: func() bool { return !f.follows }, CutOff: func() bool { return f.cutOff }, Changed: func(bool) {},
 		Log: slog.New(slog.DiscardHandler), Metrics: metrics.NewSet(),
 	})
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	f.watcher, f.started = w, f.now
+	f.watcher, f.started, f.status = w, f.now, noStatus
 }
 
-func noNames() map[binnacle.NodeID]string { return nil }
+func noNames() wording.Names { return wording.Names{} }
+
+func noStatus(context.Context) ([]api.Trouble, []api.Alert) { return nil, nil }
 
 func (f *fleet) route(path string, rate float64) *route {
 	r := &route{path: path, backend: "orders:80", rate: rate, latency: 20 * time.Millisecond}
@@ -187,10 +191,11 @@ func (f *fleet) second() {
 	if f.watcher == nil || f.now.Unix()%2 != 0 {
 		return
 	}
+	f.watcher.SetBudgets(f.budgets.Current())
 	if err := errors.Join(f.watcher.detect(f.t.Context(), f.now), f.watcher.count(f.t.Context(), f.now)); err != nil {
 		f.t.Fatal(err)
 	}
-	if err := f.watcher.keeper.keep(f.t.Context(), f.now, f.started); err != nil && !errors.Is(err, f.expectedErr) {
+	if err := f.watcher.keeper.keep(f.t.Context(), f.now, f.started, f.status); err != nil && !errors.Is(err, f.expectedErr) {
 		f.t.Fatal(err)
 	}
 }
@@ -251,9 +256,6 @@ func (f *fleet) run(d time.Duration) {
 		f.second()
 	}
 }
-
-// covers reports whether people do not hear of an alert.
-func (w *Watcher) covers(a api.Alert) bool { return w.Story(a, api.Incident{}, nil).IsCovered }
 
 func clock(t time.Time) string { return t.Format("15:04") }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/episodes"
 )
 
 func TestSilentGroupsKeepTheirOwnStates(t *testing.T) {
@@ -28,7 +29,7 @@ func TestSilentGroupsKeepTheirOwnStates(t *testing.T) {
 		if i := slices.IndexFunc(in.Episodes, isAnnounced); len(in.Episodes) != 3 || i != 2 || in.News().Groups[0] != "partners" {
 			t.Fatalf("got the episodes %+v; want three, of which only that of partners is news", in.Episodes)
 		}
-		if idle := s.watcher.partOf(in, []binnacle.Group{""}); idle.Severity != api.Warning || in.Severity != api.Critical {
+		if idle := episodes.PartOf(s.watcher.live()[0], []binnacle.Group{""}, noNames()).Show(); idle.Severity != api.Warning || in.Severity != api.Critical {
 			t.Errorf("got %s for the idle gateway, and %s for all; want a warning in a critical incident", idle.Severity, in.Severity)
 		}
 
@@ -38,7 +39,7 @@ func TestSilentGroupsKeepTheirOwnStates(t *testing.T) {
 		s.start()
 		s.run(time.Minute)
 		in = s.watcher.Current()[0]
-		shop := s.watcher.partOf(in, []binnacle.Group{"shop"})
+		shop := episodes.PartOf(s.watcher.live()[0], []binnacle.Group{"shop"}, noNames()).Show()
 		if !in.Until.IsZero() || shop.Until.IsZero() || !strings.HasPrefix(shop.Sentence(clock), "No gateway of group shop reported from") {
 			t.Errorf("got %q beside %q; want only shop to be back", shop.Sentence(clock), in.Sentence(clock))
 		}

@@ -46,7 +46,7 @@ func TestLinesAndAlertsAreRecorded(t *testing.T) {
 		{Labels: map[string]string{"alertname": "Mine", "group": "no name"}, Annotations: map[string]string{"summary": "It hurts"}, Since: f.now.Add(time.Second)},
 		{Labels: map[string]string{"alertname": alerting.IncidentRule}, Since: f.now},
 	}
-	f.watcher.o.Lines, f.watcher.o.Firing = func(context.Context) []api.Trouble { return lines }, func() []api.Alert { return alerts }
+	f.status = func(context.Context) ([]api.Trouble, []api.Alert) { return lines, alerts }
 	f.run(20 * time.Second)
 	lines = []api.Trouble{down}
 	f.run(time.Minute)
@@ -71,11 +71,11 @@ func TestStormLeavesRoomInTheLog(t *testing.T) {
 	const maxLines = 100
 
 	f := newFleet(t, 1, 1)
-	f.watcher.o.Firing = func() (alerts []api.Alert) {
+	f.status = func(context.Context) (_ []api.Trouble, alerts []api.Alert) {
 		for i := range 500 {
 			alerts = append(alerts, api.Alert{Labels: map[string]string{"n": fmt.Sprint(f.now.Unix(), i)}, Since: f.now})
 		}
-		return alerts
+		return nil, alerts
 	}
 	f.route("/a", 2).fail = f.share(1, noConnection)
 	f.run(time.Minute)

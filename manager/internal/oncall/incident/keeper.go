@@ -37,7 +37,7 @@ func newKeeper(w *Watcher) *keeper {
 	return &keeper{w, make(chan struct{}, 1), w.o.Metrics.NewCounter("binnacle_incident_records_skipped_total")}
 }
 
-func (k *keeper) run(ctx context.Context) {
+func (k *keeper) run(ctx context.Context, status Status) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	started := time.Now()
@@ -46,12 +46,12 @@ func (k *keeper) run(ctx context.Context) {
 		every(ctx, tidyEvery, nil, k.w.o.Log, "evidence or what is usual is not saved, or old incidents stay", k.tidy)
 	})
 	every(ctx, recordEvery, k.news, k.w.o.Log, "incidents are not recorded", func(ctx context.Context, now time.Time) error {
-		return k.keep(ctx, now, started)
+		return k.keep(ctx, now, started, status)
 	})
 }
 
 // keep brings the history up to date, if this manager leads.
-func (k *keeper) keep(ctx context.Context, now, started time.Time) error {
+func (k *keeper) keep(ctx context.Context, now, started time.Time, status Status) error {
 	o, h := &k.w.o, k.w.history
 	if err := h.Migrate(ctx, o.Leads()); err != nil || !h.IsMigrated() || !o.Leads() || !o.Ready() {
 		h.Pause()
@@ -63,9 +63,10 @@ func (k *keeper) keep(ctx context.Context, now, started time.Time) error {
 			worst = append(worst, in.Worst)
 		}
 	}
-	lines, alerts := k.w.oncePerRollout(o.Lines(ctx), o.Firing())
+	lines, alerts := status(ctx)
 	skipped, err := h.Update(ctx, worst, lines, alerts, now, started)
 	k.skipped.Add(skipped)
+	o.Changed(false) // Messages wait for their ids.
 	return err
 }
 

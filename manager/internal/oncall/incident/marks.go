@@ -6,7 +6,6 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/alerting"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/importance"
 )
 
@@ -15,15 +14,6 @@ func (w *Watcher) marks() importance.Table {
 		return importance.Table{}
 	}
 	return w.o.Marks()
-}
-
-// IsLowered reports whether an alert is that of an incident which a mark has lowered to a warning.
-func (w *Watcher) IsLowered(a api.Alert) bool {
-	if alerting.IncidentOf(a) == "" {
-		return false
-	}
-	in := w.withKey(alerting.Key(a))
-	return in != nil && in.IsLowered()
 }
 
 // TryMarks compares the severities that the incidents of a group's traffic would have had since some time, with two

@@ -10,6 +10,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/harmfilter"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/episodes"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
@@ -90,8 +91,10 @@ func (w *Watcher) Select(id string, kind api.HarmKind, episode int) (harmfilter.
 }
 
 // live returns the incidents that have an alert. Each has the id of its stored record, and what only that knows.
-func (w *Watcher) live() (records []history.Record) {
-	for _, in := range w.state.Load().Incidents {
+func (w *Watcher) live() []history.Record { return w.liveOf(w.state.Load()) }
+
+func (w *Watcher) liveOf(s *episodes.State) (records []history.Record) {
+	for _, in := range s.Incidents {
 		if !in.IsPast {
 			records = append(records, w.history.Complete(in.Record))
 		}
@@ -101,13 +104,7 @@ func (w *Watcher) live() (records []history.Record) {
 
 // show returns the incident of a record, with the names of those consumers that are known.
 func (w *Watcher) show(r history.Record) api.Incident {
-	r.Groups = services.OfIncident(r.Incident)
-	r.Title = r.MakeTitle()
-	r.SetEpisodes()
-	r.Card = r.MakeCard()
-	if why := r.Wording.Traced; why != "" {
-		r.TracedCause = why.Describe().Text
-	}
+	r.Incident = r.Show()
 	estimated := false
 	for _, c := range r.Causes {
 		estimated = estimated || c.Rate > 0 || c.Symptom.OfCredentials() // see findLockedOut
@@ -160,24 +157,10 @@ func (w *Watcher) Append(ctx context.Context, id string, e api.TimelineEntry) er
 	return w.history.Append(ctx, id, e)
 }
 
-// Describe gives some failures the sentence of an incident. in has their times, groups, endpoints and backends.
-func (w *Watcher) Describe(in api.Incident, f wording.Failures) api.Incident {
-	return w.groupNames().DescribeFailures(in, f)
-}
-
 func (w *Watcher) names() wording.Names {
-	names := w.groupNames()
+	names := w.o.Names()
 	names.SeveralGroups = w.groups > 1
 	return names
 }
 
-func (w *Watcher) groupNames() wording.Names {
-	return wording.Names{Services: w.services(), Nodes: w.o.NodeNames(), Backends: w.o.BackendNames.Directory()}
-}
-
-func (w *Watcher) services() services.Directory {
-	if w.o.Services == nil {
-		return nil
-	}
-	return w.o.Services()
-}
+func (w *Watcher) services() services.Directory { return w.o.Names().Services }

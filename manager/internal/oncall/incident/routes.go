@@ -25,18 +25,17 @@ import (
 
 // API serves the incidents.
 type API struct {
-	// Incidents and History are usually one Watcher. Each may be nil.
-	Incidents interface {
-		Current() []api.Incident
-		List(ctx context.Context, since, until time.Time) ([]api.Incident, error)
-	}
-	History interface {
-		feature.History
-		Detail(ctx context.Context, id string) (api.IncidentDetail, error)
-		Append(ctx context.Context, id string, e api.TimelineEntry) error
-	}
+	Incidents Source
 	// Marked returns a copy of a list with what is acknowledged and silenced.
 	Marked func(...api.Incident) []api.Incident
+}
+
+// A Source is usually a Watcher.
+type Source interface {
+	feature.History
+	List(ctx context.Context, since, until time.Time) ([]api.Incident, error)
+	Detail(ctx context.Context, id string) (api.IncidentDetail, error)
+	Append(ctx context.Context, id string, e api.TimelineEntry) error
 }
 
 // Feature declares the routes.
@@ -92,14 +91,6 @@ func (w *Watcher) declareUsual(r *http.Request) (api.TimelineEntry, error) {
 	return e, nil
 }
 
-// Current returns the incidents of the traffic that last or have just ended.
-func (a API) Current() []api.Incident {
-	if a.Incidents == nil {
-		return nil
-	}
-	return a.Marked(a.Incidents.Current()...)
-}
-
 func (a API) listIncidents(r *http.Request) ([]api.Incident, error) {
 	since, until, err := feature.Bounds(r)
 	if err != nil {
@@ -110,11 +101,9 @@ func (a API) listIncidents(r *http.Request) ([]api.Incident, error) {
 	if err != nil {
 		return nil, httpkit.Fail(http.StatusBadRequest, "recount=%q: want true or false", text)
 	}
-	var list []api.Incident
-	if a.Incidents != nil {
-		if list, err = a.Incidents.List(r.Context(), since, until); err != nil {
-			return nil, err
-		}
+	list, err := a.Incidents.List(r.Context(), since, until)
+	if err != nil {
+		return nil, err
 	}
 	w, isWatcher := a.Incidents.(*Watcher)
 	list = slices.DeleteFunc(list, func(in api.Incident) bool {
@@ -160,11 +149,11 @@ const maxNoteBytes = 2000
 
 // incidentDetail returns the incident {id} as the caller may see it.
 func (a API) incidentDetail(r *http.Request) (d api.IncidentDetail, err error) {
-	in, err := feature.PathIncident(r, a.History)
+	in, err := feature.PathIncident(r, a.Incidents)
 	if err != nil {
 		return d, err
 	}
-	d, err = feature.Search(r, func(ctx context.Context) (api.IncidentDetail, error) { return a.History.Detail(ctx, in.ID) })
+	d, err = feature.Search(r, func(ctx context.Context) (api.IncidentDetail, error) { return a.Incidents.Detail(ctx, in.ID) })
 	p := feature.Caller(r.Context())
 	d.Incident = a.show(r, d.Incident)[0]
 	d.ExampleRequests = slices.DeleteFunc(d.ExampleRequests, func(e api.KeptRequest) bool {
@@ -194,7 +183,7 @@ func (a API) getIncidentReport(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (a API) addIncidentNote(r *http.Request, body feature.Body[api.IncidentNote]) (api.TimelineEntry, error) {
-	in, err := feature.PathIncident(r, a.History)
+	in, err := feature.PathIncident(r, a.Incidents)
 	if err != nil {
 		return api.TimelineEntry{}, err
 	}
@@ -210,7 +199,7 @@ func (a API) addIncidentNote(r *http.Request, body feature.Body[api.IncidentNote
 	if e.Text == "" || len(e.Text) > maxNoteBytes {
 		return api.TimelineEntry{}, httpkit.Fail(http.StatusBadRequest, "the text of a note must have 1 to %d bytes, not %d", maxNoteBytes, len(e.Text))
 	}
-	if err = a.History.Append(r.Context(), in.ID, e); errors.Is(err, history.ErrTimelineFull) {
+	if err = a.Incidents.Append(r.Context(), in.ID, e); errors.Is(err, history.ErrTimelineFull) {
 		return api.TimelineEntry{}, httpkit.Fail(http.StatusConflict, "incident %s takes no more notes: %v", in.ID, err)
 	} else if err != nil {
 		return api.TimelineEntry{}, err

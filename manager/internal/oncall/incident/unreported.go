@@ -14,7 +14,6 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/detector"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/episodes"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 )
 
 // The detector counts only the time that reports cover, so it cannot see gateways that stop reporting.
@@ -150,34 +149,32 @@ func (w *Watcher) retireSilent(ctx context.Context, in *api.Incident) error {
 	return nil
 }
 
-// The rules that tell of the same outage as an incident of silent nodes.
-const nodeDownRule, noReadyNodeRule = "BinnacleNodeDown", "BinnacleNoReadyNode"
+// A Silence is a time in which a group has an incident because it does not report, or is about to get one.
+type Silence struct {
+	Group       binnacle.Group
+	IsUnmanaged bool
+	// Until is zero while that lasts.
+	Since, Until time.Time
+}
 
-// coversNodes reports whether an alert only says that nodes are gone whose silence has an incident, or is about to get one.
-func (w *Watcher) coversNodes(a api.Alert) bool {
-	if w.o.Gateways == nil || (a.Name() != nodeDownRule && a.Name() != noReadyNodeRule) {
-		return false
+// Silences returns the latest of each group.
+func (w *Watcher) Silences() (all []Silence) {
+	if w.o.Gateways == nil {
+		return nil
 	}
-	concerns := func(g binnacle.Group) bool {
-		if a.Name() == nodeDownRule {
-			return a.Labels[binnacle.LabelGroup] == string(g)
-		}
-		return !w.isUnmanaged(g)
-	}
-	now := time.Now()
 	for _, in := range w.state.Load().Incidents {
 		for _, one := range in.SilentGroups {
-			// The rules take a moment to see that the nodes are back or retired.
-			isFresh := one.Until.IsZero() || now.Sub(one.Until) < time.Minute
-			if isFresh && concerns(one.Group) {
-				return true
+			s := Silence{Group: one.Group, IsUnmanaged: w.isUnmanaged(one.Group)}
+			if !one.Until.IsZero() { // The rules take a moment to see that the nodes are back or retired.
+				s.Until = one.Until.Add(time.Minute)
 			}
+			all = append(all, s)
 		}
 	}
-	return slices.ContainsFunc(w.o.Gateways.Reporting(), func(r senders.Reporting) bool {
-		silent := now.Sub(r.Heard)
-		return concerns(r.Group) && silent > r.SilentAfter/2 && silent < r.SilentAfter+2*exportLeeway
-	})
+	for _, r := range w.o.Gateways.Reporting() {
+		all = append(all, Silence{r.Group, w.isUnmanaged(r.Group), r.Heard.Add(r.SilentAfter / 2), r.Heard.Add(r.SilentAfter + 2*exportLeeway)})
+	}
+	return all
 }
 
 // isUnmanaged reports whether the gateways of a group only send telemetry.
@@ -186,9 +183,4 @@ func (w *Watcher) isUnmanaged(g binnacle.Group) bool {
 }
 
 // IsUnreported reports whether an incident lasts because the gateways of a group do not report.
-func (w *Watcher) IsUnreported(g binnacle.Group) bool {
-	isSilent := func(one history.Record) bool {
-		return episodes.PlainGroup(one.Group) == episodes.PlainGroup(g) && one.Until.IsZero()
-	}
-	return slices.ContainsFunc(w.state.Load().Incidents, func(in *episodes.Incident) bool { return slices.ContainsFunc(in.SilentGroups, isSilent) })
-}
+func (w *Watcher) IsUnreported(g binnacle.Group) bool { return w.state.Load().IsUnreported(g) }

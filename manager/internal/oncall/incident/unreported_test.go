@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -81,10 +82,9 @@ func (s *site) start() {
 	yes := func() bool { return true }
 	w, err := Open(ctx, Options{
 		Dir: s.dir, Store: s.store, Events: log, Gateways: list, Incomplete: func(binnacle.Group) time.Time { return time.Time{} },
-		NodeNames: noNames,
-		Rollouts:  func(context.Context) ([]api.Rollout, error) { return nil, nil },
-		Lines:     func(context.Context) []api.Trouble { return nil }, Firing: func() []api.Alert { return nil },
-		Ready: yes, Leads: yes, CutOff: func() bool { return false }, Alert: func() {}, Log: quiet, Metrics: metrics.NewSet(),
+		Names:    noNames,
+		Rollouts: func(context.Context) ([]api.Rollout, error) { return nil, nil },
+		Ready:    yes, Leads: yes, CutOff: func() bool { return false }, Changed: func(bool) {}, Log: quiet, Metrics: metrics.NewSet(),
 	})
 	if err != nil {
 		s.t.Fatal(err)
@@ -92,7 +92,7 @@ func (s *site) start() {
 	var running sync.WaitGroup
 	running.Go(func() { _ = log.Run(ctx) }) // they end only with ctx
 	running.Go(func() { _ = list.Run(ctx) })
-	running.Go(func() { _ = w.Run(ctx) })
+	running.Go(func() { _ = w.Run(ctx, noStatus) })
 	s.senders, s.watcher = list, w
 	s.stop = func() {
 		cancel()
@@ -232,10 +232,12 @@ func TestGroupsThatFallSilentTogetherAreOneIncident(t *testing.T) {
 		s.run(3 * time.Minute)
 		clear(s.exporters)
 		s.want(2*time.Minute, `critical No gateway of group partners and group shop has reported since .*`)
-		covers := func(rule, group string) bool {
-			return s.watcher.covers(api.Alert{Labels: map[string]string{"alertname": rule, "group": group}})
+		covers := func(g binnacle.Group) bool {
+			return slices.ContainsFunc(s.watcher.Silences(), func(one Silence) bool {
+				return one.Group == g && time.Now().After(one.Since) && (one.Until.IsZero() || time.Now().Before(one.Until))
+			})
 		}
-		if !covers(nodeDownRule, "shop") || !covers(noReadyNodeRule, "") || covers(nodeDownRule, "other") {
+		if !covers("shop") || covers("other") {
 			s.t.Error("want the incident to stand for the alerts of its nodes, and for no others")
 		}
 		s.gateway("a", "shop", 10*time.Second)
@@ -244,11 +246,11 @@ func TestGroupsThatFallSilentTogetherAreOneIncident(t *testing.T) {
 			s.t.Fatal(err)
 		}
 		s.run(15 * time.Second)
-		if !covers(nodeDownRule, "partners") || !covers(noReadyNodeRule, "") {
+		if !covers("partners") {
 			s.t.Error("a retirement sends the alerts that the rules have yet to resolve")
 		}
 		s.run(time.Minute)
-		if covers(nodeDownRule, "shop") {
+		if covers("shop") {
 			s.t.Error("the incident still stands for a node that has stayed down")
 		}
 	})

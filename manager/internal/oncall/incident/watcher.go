@@ -17,14 +17,12 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/alerting"
-	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
-	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/evidence"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/fixedrules"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/importance"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/detector"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/episodes"
@@ -56,19 +54,14 @@ type Options struct {
 	Requests func(context.Context, api.RequestQuery) (api.RequestList, error)
 	// HasReportedUsers says that those of stock gateways can name a user.
 	HasReportedUsers bool
-	// Traces has their traces, and BackendNames, which may be nil, the names of backends.
-	Traces       evidence.Traces
-	BackendNames *backendnames.Store
+	// Traces has their traces.
+	Traces evidence.Traces
 	// Endpoints lists the endpoints of a revision.
 	Endpoints func(context.Context, binnacle.Group, binnacle.Revision) ([]api.Endpoint, error)
 	// Spares reports whether a rollout is known to change nothing for some endpoints.
 	Spares func(context.Context, *api.Rollout, []api.IncidentEndpoint) bool
-	// Budgets tells which objectives burn fast.
-	Budgets interface{ Current() []api.Objective }
 	// Gateways tells which groups are expected to report.
 	Gateways Gateways
-	// Services returns the names of the groups.
-	Services func() services.Directory
 	// Marks returns those of vital and optional endpoints.
 	Marks func() importance.Table
 	// IsLooping reports whether the gateways of some groups are in a crash loop.
@@ -86,27 +79,28 @@ type Options struct {
 	// stands only for itself.
 	Incomplete func(binnacle.Group) time.Time
 	Events     history.Events
-	// NodeNames returns those of the enrolled nodes.
-	NodeNames func() map[binnacle.NodeID]string
-	Rollouts  func(context.Context) ([]api.Rollout, error)
-	// Lines returns what the summary lists, and Firing the alerts, for the history.
-	Lines  func(context.Context) []api.Trouble
-	Firing func() []api.Alert
+	// Names returns those of groups, nodes and backends.
+	Names    func() wording.Names
+	Rollouts func(context.Context) ([]api.Rollout, error)
 	// Ready reports whether this manager has all telemetry, and Leads whether it leads its group.
 	Ready, Leads func() bool
 	// CutOff reports whether nodes may send their telemetry to managers that this one cannot reach.
 	CutOff func() bool
-	// Alert is called when an incident has started or become critical. It must not block.
-	Alert   func()
+	// Changed is called when there is a new View. isNews says that people should hear of it at once. It must not block.
+	Changed func(isNews bool)
 	Log     *slog.Logger
 	Metrics *metrics.Set
 }
 
 // A Watcher finds incidents and keeps their history. It is safe for concurrent use.
 type Watcher struct {
-	o        Options
-	state    atomic.Pointer[episodes.State]
-	lastLate atomic.Int64 // when a late export last came, in Unix ns
+	o          Options
+	state      atomic.Pointer[episodes.State]
+	companions atomic.Pointer[map[string][]binnacle.Group]
+	steady     atomic.Pointer[Steady]
+	inquiries  atomic.Pointer[map[episodes.Rule]fixedrules.Inquiry]
+	budgets    atomic.Pointer[[]api.Objective]
+	lastLate   atomic.Int64 // when a late export last came, in Unix ns
 
 	detector *detector.Detector
 	counter  counter
@@ -131,6 +125,10 @@ func open(ctx context.Context, now time.Time, o Options) (w *Watcher, err error)
 	w = &Watcher{o: o, screened: map[int]screening{}, history: history.New(o.Store, o.Events, o.Log)}
 	w.counter = counter{traffic: o.Traffic, secret: o.Secret, asked: make(chan struct{}, 1), latest: map[binnacle.Group]answer{}}
 	w.keeper = newKeeper(w)
+	w.companions.Store(new(map[string][]binnacle.Group))
+	w.steady.Store(new(Steady))
+	w.Inquire(nil)
+	w.SetBudgets(nil)
 	w.detector, err = detector.Open(now, detector.Options{
 		Dir: o.Dir, Secret: o.Secret, Traffic: o.Traffic, Revoked: o.Revoked, Endpoints: o.Endpoints, Marks: o.Marks, Log: o.Log,
 	})
@@ -151,10 +149,14 @@ func open(ctx context.Context, now time.Time, o Options) (w *Watcher, err error)
 	return w, nil
 }
 
+// A Status returns the lines of the summary and the alerts that the history is to record beside the traffic.
+type Status func(context.Context) ([]api.Trouble, []api.Alert)
+
 // Run watches until ctx ends. It may be called once. Neither slow stores nor a slow control state delay detection.
-func (w *Watcher) Run(ctx context.Context) error {
+func (w *Watcher) Run(ctx context.Context, status Status) error {
 	var wg sync.WaitGroup
-	wg.Go(func() { w.keeper.run(ctx) })
+	wg.Go(func() { w.keeper.run(ctx, status) })
+	wg.Go(func() { w.followFixedRules(ctx) })
 	wg.Go(func() {
 		every(ctx, time.Minute, w.counter.asked, w.o.Log, "the figures of incidents are estimates", w.count)
 	})
@@ -224,12 +226,14 @@ func (w *Watcher) detect(ctx context.Context, now time.Time) error {
 		facts.Earlier = slices.Collect(w.records(time.Time{}, time.Time{}))
 	}
 	state := w.settle(ctx, episodes.Make(*before, facts), facts)
+	w.companions.Store(new(w.companionsOf(&state, now)))
 	w.state.Store(&state)
 	wake(w.counter.asked)
-	if state.HasNews(before) {
+	hasNews := state.HasNews(before)
+	if hasNews {
 		wake(w.keeper.news)
-		w.o.Alert()
 	}
+	w.o.Changed(hasNews)
 	return err
 }
 
@@ -325,14 +329,14 @@ func (w *Watcher) count(ctx context.Context, now time.Time) (err error) {
 	return errors.Join(err, w.counter.answerDue(ctx, questions, now))
 }
 
+// SetBudgets replaces the objectives whose burns it follows. It keeps the slice.
+func (w *Watcher) SetBudgets(all []api.Objective) { w.budgets.Store(&all) }
+
 // burns returns the budgets that burn fast. A group that falls silent has not recovered, for as long as its last hour
 // has bad requests.
 func (w *Watcher) burns(now time.Time) (all []episodes.Burn) {
-	if w.o.Budgets == nil {
-		return nil
-	}
 	burning := map[api.ObjectiveID]time.Time{}
-	for _, o := range w.o.Budgets.Current() {
+	for _, o := range *w.budgets.Load() {
 		if o.State == api.ObjectiveBurning || (o.State == api.ObjectiveUnreported && o.LastHour.Bad() > 0) {
 			burning[o.ObjectiveID] = cmp.Or(w.burning[o.ObjectiveID], now)
 			all = append(all, episodes.Burn{Objective: o, Seen: burning[o.ObjectiveID]})
@@ -342,8 +346,7 @@ func (w *Watcher) burns(now time.Time) (all []episodes.Burn) {
 	return all
 }
 
-// writeMetrics writes the gauge that the alert rules read. An incident stays in it for as long as it
-// can be reopened, so a cause that returns fires no second alert. It has a series for each of its groups.
+// writeMetrics writes the gauge for ALERTS, for changed rules, and for those that run elsewhere.
 func (w *Watcher) writeMetrics(out io.Writer) {
 	label := func(s string) string { return exposition.Escape(binnacle.Line(s)) }
 	for _, r := range w.state.Load().Incidents {
@@ -351,11 +354,7 @@ func (w *Watcher) writeMetrics(out io.Writer) {
 			continue
 		}
 		name := label(strings.TrimPrefix(r.Key, history.KeyPrefix))
-		for _, one := range r.ByGroup() {
-			hasExpired := len(r.SilentGroups) > 1 && !one.Until.IsZero() && time.Since(one.Until) > alerting.ReopenWithin
-			if hasExpired {
-				continue
-			}
+		for _, one := range r.Raised(time.Now()) {
 			fmt.Fprintf(out, `binnacle_incident{incident="%s",group="%s",severity="%s",summary="%s"} 1`+"\n",
 				name, label(string(one.Group)), label(string(one.Severity)), label(one.Sentence(wording.UTCClock)))
 		}

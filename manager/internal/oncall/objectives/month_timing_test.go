@@ -88,7 +88,7 @@ func (s *shop) playMonth(rng *rand.Rand, endpoints int) {
 			s.incidents = append(s.incidents, api.Incident{Kind: api.IncidentFailing, Groups: []binnacle.Group{""}, Since: since, Until: since.Add(time.Hour), Requests: 100})
 		}
 	}
-	s.SetHistory(History{
+	s.o.History = History{
 		Episodes: func(timerange.Span) (all []outages.Episode) {
 			for i, in := range s.incidents {
 				in.ID, in.Severity = fmt.Sprint(i), api.Critical
@@ -97,7 +97,7 @@ func (s *shop) playMonth(rng *rand.Rand, endpoints int) {
 			return all
 		},
 		Planned: func(e outages.Episode) []outages.Episode { return []outages.Episode{e} },
-	})
+	}
 	s.o.Store = s.ofNodes
 	s.pass(3 * time.Minute)
 }

@@ -37,17 +37,21 @@ import (
 // overdue is the age from which a report says nothing about the present.
 const overdue = time.Minute
 
-// Options configure a Service. All are required.
+// Options configure a Service. All but History and Evaluated are required.
 type Options struct {
 	Store     *consumers.Store
+	Fleet     *Fleet
+	History   History
 	Incidents func(ctx context.Context, since, until time.Time) ([]api.Incident, error)
 	Rollouts  func(context.Context) ([]api.Rollout, error)
 	// State keeps the objectives that are set in the manager, and Traffic has their requests.
 	State    *state.Store
 	Traffic  func() traffic.Reader
 	Services func() services.Directory
-	Log      *slog.Logger
-	Metrics  *metrics.Set
+	// Evaluated gets each new result of Current.
+	Evaluated func([]api.Objective)
+	Log       *slog.Logger
+	Metrics   *metrics.Set
 }
 
 // A Service calculates budgets. It is safe for concurrent use.
@@ -55,7 +59,6 @@ type Service struct {
 	o        Options
 	settings *mirror.Map[setting]
 	ledger   *ledger
-	history  History
 	planned  plannedCache
 	// slowReviewed is used only by Run.
 	slowReviewed time.Time
@@ -65,7 +68,12 @@ type Service struct {
 	mu      sync.Mutex // guards what follows
 	current []api.Objective
 	slow    []api.Trouble
-	nodes   map[binnacle.NodeID]node
+}
+
+// A Fleet knows which nodes count objectives. It is safe for concurrent use, and the zero value has none.
+type Fleet struct {
+	mu    sync.Mutex
+	nodes map[binnacle.NodeID]node
 }
 
 // node has the time of a node's last export of metrics, and of the last time that it counted
@@ -82,32 +90,35 @@ func Open(ctx context.Context, o Options) (*Service, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the objectives that are set in the manager: %w", err)
 	}
-	s := &Service{o: o, settings: settings, ledger: newLedger(), nodes: map[binnacle.NodeID]node{}}
+	s := &Service{o: o, settings: settings, ledger: newLedger()}
 	o.Metrics.RegisterMetricsWriter(s.writeMetrics)
 	return s, nil
 }
 
 // Observe notes that a node has made a report of objectives, or else an export of metrics.
-func (s *Service) Observe(group binnacle.Group, id binnacle.NodeID, at time.Time, ofObjectives bool) {
+func (f *Fleet) Observe(group binnacle.Group, id binnacle.NodeID, at time.Time, ofObjectives bool) {
 	if group == "" { // an unmanaged gateway
 		return
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	n, known := s.nodes[id]
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.nodes == nil {
+		f.nodes = map[binnacle.NodeID]node{}
+	}
+	n, known := f.nodes[id]
 	n.group = group
 	if ofObjectives || !known {
 		n.counted = timerange.Later(n.counted, at)
 	}
 	n.exported = timerange.Later(n.exported, at)
-	s.nodes[id] = n
+	f.nodes[id] = n
 }
 
-// fleet returns the time of a group's last export, and the number of its nodes that count no objectives.
-func (s *Service) fleet(g binnacle.Group) (exported time.Time, uncounted int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, n := range s.nodes {
+// of returns the time of a group's last export, and the number of its nodes that count no objectives.
+func (f *Fleet) of(g binnacle.Group) (exported time.Time, uncounted int) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, n := range f.nodes {
 		if n.group != g {
 			continue
 		}
@@ -116,6 +127,12 @@ func (s *Service) fleet(g binnacle.Group) (exported time.Time, uncounted int) {
 		}
 	}
 	return exported, uncounted
+}
+
+func (f *Fleet) forgetSilent() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	maps.DeleteFunc(f.nodes, func(_ binnacle.NodeID, n node) bool { return time.Since(n.exported).Abs() > overdue })
 }
 
 // Run keeps Current and the metrics up to date until ctx ends.
@@ -143,7 +160,7 @@ func (s *Service) refresh(ctx context.Context) error {
 		if o.InManager {
 			return false
 		}
-		exported, _ := s.fleet(o.Group)
+		exported, _ := s.o.Fleet.of(o.Group)
 		gone := exported.Sub(o.LastReport) > consumers.Silence && time.Since(o.LastReport) > consumers.Silence
 		if gone {
 			err = errors.Join(err, s.o.Store.Retire(o.ObjectiveID))
@@ -155,10 +172,13 @@ func (s *Service) refresh(ctx context.Context) error {
 		s.slowReviewed = time.Now()
 		slow, err = s.slowBurns(ctx, list, slow)
 	}
+	s.o.Fleet.forgetSilent()
+	if s.o.Evaluated != nil {
+		s.o.Evaluated(list)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.slow = slow
-	maps.DeleteFunc(s.nodes, func(_ binnacle.NodeID, n node) bool { return time.Since(n.exported).Abs() > overdue })
 	s.current = list
 	return err
 }
@@ -170,11 +190,8 @@ func (s *Service) Current() []api.Objective {
 	return s.current
 }
 
-// SpentBudgets returns the names of a group's objectives that have no budget left. s may be nil.
+// SpentBudgets returns the names of a group's objectives that have no budget left.
 func (s *Service) SpentBudgets(g binnacle.Group) (names []string) {
-	if s == nil {
-		return nil
-	}
 	for _, o := range s.Current() {
 		if o.Group == g && o.Left != nil && *o.Left < 0 {
 			names = append(names, o.Name)
@@ -249,7 +266,7 @@ func (s *Service) evaluate(ctx context.Context, d consumers.Objective, yield fun
 	o := t.objective(d.ID, since, d.LastReport(), overdue)
 	o.Unreported = unreported(d.Reported, since, now, overdue).Round(time.Second).Seconds()
 	o.IncompleteSince = s.o.Store.VerdictsIncompleteSince(d.ID.Group, since)
-	_, o.UncountedNodes = s.fleet(o.Group)
+	_, o.UncountedNodes = s.o.Fleet.of(o.Group)
 	o.Overrides = s.isSetForNodes(d.ID)
 	return o, err
 }

@@ -64,7 +64,7 @@ func (l *lab) restartAfter(d time.Duration) {
 	l.want(s.Run(ctx, control), nil)
 	l.Service, err = Open(l.t.Context(), Options{
 		State: control, Services: func() services.Directory { return nil },
-		Store: s, Log: l.store.Log, Metrics: metrics.NewSet(), Rollouts: func(context.Context) ([]api.Rollout, error) { return l.rollouts, nil },
+		Store: s, Fleet: new(Fleet), Log: l.store.Log, Metrics: metrics.NewSet(), Rollouts: func(context.Context) ([]api.Rollout, error) { return l.rollouts, nil },
 		Incidents: func(context.Context, time.Time, time.Time) ([]api.Incident, error) { return l.incidents, nil },
 	})
 	l.want(err, nil)
@@ -139,7 +139,7 @@ func TestStates(t *testing.T) {
 		// The node goes on without objectives.
 		for range 5 {
 			time.Sleep(usage.Step)
-			l.Observe("edge", "gw", time.Now(), false)
+			l.o.Fleet.Observe("edge", "gw", time.Now(), false)
 		}
 		l.want(l.report().UncountedNodes, 1)
 		l.want(l.refresh(l.t.Context()), nil)

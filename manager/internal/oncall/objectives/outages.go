@@ -27,20 +27,17 @@ type History struct {
 	Held     func(harm *api.Incident, within timerange.Span) timerange.Spans
 }
 
-// SetHistory must be called before Run. Incidents need a Service first, so Open cannot take it.
-func (s *Service) SetHistory(h History) { s.history = h }
-
 // episodes has some episodes by the present groups of their services.
 type episodes map[binnacle.Group][]outages.Episode
 
 func (s *Service) episodesIn(within timerange.Span) episodes {
-	if s.history.Episodes == nil {
+	if s.o.History.Episodes == nil {
 		return nil
 	}
 	heirs := s.o.Services().Heirs()
 	all := episodes{}
-	for _, whole := range s.history.Episodes(within) {
-		for _, e := range s.history.Planned(whole) {
+	for _, whole := range s.o.History.Episodes(within) {
+		for _, e := range s.o.History.Planned(whole) {
 			e.Incident = heirs.Incident(e.Incident)
 			e.Group = heirs.Of(e.Group)
 			all[e.Group] = append(all[e.Group], e)

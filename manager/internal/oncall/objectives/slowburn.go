@@ -87,10 +87,10 @@ func (s *Service) unexplainedTime(o *api.Objective, own []outages.Episode, windo
 	if method, route, isEndpoint := strings.Cut(o.Name, " "); isEndpoint {
 		harm.Endpoints = []api.IncidentEndpoint{{Group: o.Group, Method: method, Route: route}}
 	}
-	if s.history.Held != nil {
-		explained = append(explained, s.history.Held(&harm, window)...)
+	if s.o.History.Held != nil {
+		explained = append(explained, s.o.History.Held(&harm, window)...)
 		harm.Kind = api.IncidentBurn
-		explained = append(explained, s.history.Held(&harm, window)...)
+		explained = append(explained, s.o.History.Held(&harm, window)...)
 	}
 	return timerange.Spans{window}.Without(explained...)
 }

@@ -53,7 +53,7 @@ func openShop(t *testing.T) *shop {
 	t.Cleanup(s.closeStores)
 	var err error
 	s.Service, err = Open(t.Context(), Options{
-		Store: s.ofNodes, State: statetest.Memory(t), Log: log, Metrics: vm.NewSet(),
+		Store: s.ofNodes, Fleet: new(Fleet), State: statetest.Memory(t), Log: log, Metrics: vm.NewSet(),
 		Traffic:   func() traffic.Reader { return traffic.Reader{Metrics: traffic.Embedded{Store: s.metrics}} },
 		Services:  func() services.Directory { return services.Directory{{Service: "shop"}} },
 		Incidents: func(context.Context, time.Time, time.Time) ([]api.Incident, error) { return s.incidents, nil },

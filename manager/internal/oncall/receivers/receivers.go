@@ -21,7 +21,6 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/alerting/lastcall"
 	"github.com/binnacle-project/binnacle/internal/alerting/notify"
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
@@ -47,10 +46,6 @@ type Options struct {
 	Flags    Flags
 	// CompleteURL adds the manager's prefix to the address for links, if that has no path.
 	CompleteURL func(string) string
-	// LastHeartbeat returns the outcome of the last call to the present watchdog.
-	LastHeartbeat func() lastcall.Outcome
-	// WhyWithheld says why that watchdog gets no calls at present, or returns "".
-	WhyWithheld func() string
 	// Silence says why a restored manager uses no receiver, or returns "".
 	Silence func() string
 	Record  func(context.Context, api.Event)
@@ -97,12 +92,14 @@ func (s *Store) run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-s.receivers.Changed():
-			s.mu.Lock()
-			s.applyLocked()
-			s.mu.Unlock()
+		case <-s.settings.Changed():
 		case now := <-sweeps.C:
 			s.sweep(ctx, now)
+			continue
 		}
+		s.mu.Lock()
+		s.applyLocked()
+		s.mu.Unlock()
 	}
 }
 
@@ -110,6 +107,7 @@ func (s *Store) applyLocked() {
 	if s.o.Flags.Only {
 		return
 	}
+	s.o.Notifier.SetPageURL(s.PageURL())
 	if err := s.o.Notifier.SetStored(s.sorted()); err != nil {
 		s.o.Log.Error("a stored receiver cannot be used; remove it, and add it again", "err", err)
 	}

@@ -13,7 +13,6 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/alerting/lastcall"
 	"github.com/binnacle-project/binnacle/internal/alerting/notify"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
@@ -36,10 +35,8 @@ func openLab(t *testing.T, store *state.Store, flags Flags) *lab {
 	}
 	l.Store, err = Open(t.Context(), Options{
 		State: store, Notifier: n, Flags: flags, Log: testkit.Log(t),
-		CompleteURL:   func(address string) string { return address },
-		LastHeartbeat: func() lastcall.Outcome { return lastcall.Outcome{} },
-		WhyWithheld:   func() string { return "" },
-		Record:        func(_ context.Context, e api.Event) { l.events = append(l.events, e.Kind) },
+		CompleteURL: func(address string) string { return address },
+		Record:      func(_ context.Context, e api.Event) { l.events = append(l.events, e.Kind) },
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -164,7 +161,7 @@ func TestFlagsWin(t *testing.T) {
 		wantError(t, err, "")
 
 		if again := openLab(t, store, Flags{}); len(again.names()) != 2 || again.PageURL() != *both.PageURL || again.Watchdog().URL != *both.HeartbeatURL {
-			t.Errorf("another manager: got %q and %+v; want all that is stored", again.names(), again.Settings())
+			t.Errorf("another manager: got %q and %+v; want all that is stored", again.names(), again.stored())
 		}
 		for want, flags := range map[string]Flags{
 			"wins even if it is empty": {HasPageURL: true, HeartbeatFlag: "--alert-heartbeat-url"},
@@ -174,7 +171,7 @@ func TestFlagsWin(t *testing.T) {
 			_, _, err = other.changeSettings(t.Context(), both)
 			wantError(t, err, want)
 			if other.PageURL() != "" || other.Watchdog().URL != "" || slices.Contains(other.names(), "ntfy") == flags.Only {
-				t.Errorf("%+v: got %q and %+v; want the flags to win", flags, other.names(), other.Settings())
+				t.Errorf("%+v: got %q and %+v; want the flags to win", flags, other.names(), other.stored())
 			}
 		}
 	})

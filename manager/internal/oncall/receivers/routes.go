@@ -24,7 +24,11 @@ var target = feature.Target{
 }
 
 // Feature declares the routes and the loop.
-func (s *Store) Feature() feature.Feature {
+func (s *Store) Feature(heart Heart) feature.Feature {
+	patchSettings := func(r *http.Request, body feature.Body[api.AlertSettingsChange]) (api.AlertSettings, error) {
+		err := s.patchSettings(r, body)
+		return s.Settings(heart), err
+	}
 	conflict := []int{http.StatusConflict}
 	return feature.Feature{Name: "receivers", Run: s.run, Routes: []feature.Route{{
 		Pattern: "GET /v1/receivers", Role: access.Admin, AtLeader: feature.Always,
@@ -52,11 +56,11 @@ func (s *Store) Feature() feature.Feature {
 	}, {
 		Pattern: "GET /v1/alert-settings", Role: access.Admin, AtLeader: feature.Always,
 		ID: "getAlertSettings", Tag: "events", Summary: "Get the heartbeat and the address for links", Command: "receivers settings",
-		Handler: feature.OK(func(*http.Request) (api.AlertSettings, error) { return s.Settings(), nil }),
+		Handler: feature.OK(func(*http.Request) (api.AlertSettings, error) { return s.Settings(heart), nil }),
 	}, {
 		Pattern: "PATCH /v1/alert-settings", Role: access.Admin, Errors: conflict, Versioned: true,
 		ID: "changeAlertSettings", Tag: "events", Summary: "Set the heartbeat or the address for links", Command: "receivers settings",
-		Handler: feature.OKWith(s.patchSettings),
+		Handler: feature.OKWith(patchSettings),
 	}}}
 }
 
@@ -160,18 +164,17 @@ func (s *Store) testReceiver(r *http.Request, body feature.Body[api.ReceiverSett
 	return outcome, nil
 }
 
-func (s *Store) patchSettings(r *http.Request, body feature.Body[api.AlertSettingsChange]) (api.AlertSettings, error) {
+func (s *Store) patchSettings(r *http.Request, body feature.Body[api.AlertSettingsChange]) error {
 	change, err := body.Read()
 	if err != nil {
-		return api.AlertSettings{}, err
+		return err
 	}
 	if err := feature.Claim(r.Context(), "the setup of alerts", s.settingsVersion); err != nil {
-		return api.AlertSettings{}, err
+		return err
 	}
 	old, changed, err := s.changeSettings(r.Context(), change)
-	if err != nil {
-		return api.AlertSettings{}, err
+	if err == nil {
+		s.recordSettings(r.Context(), old, changed)
 	}
-	s.recordSettings(r.Context(), old, changed)
-	return s.Settings(), nil
+	return err
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/alerting/lastcall"
 	"github.com/binnacle-project/binnacle/internal/auth/secreturl"
 	"github.com/binnacle-project/binnacle/internal/etag"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
@@ -64,8 +65,14 @@ func (s *Store) Watchdog() heartbeat.Stored {
 	return s.stored().Watchdog
 }
 
+// A Heart calls the watchdog of a Store; see heartbeat.Heart.
+type Heart interface {
+	Last() lastcall.Outcome
+	WhyWithheld() string
+}
+
 // Settings returns those in effect.
-func (s *Store) Settings() api.AlertSettings {
+func (s *Store) Settings(heart Heart) api.AlertSettings {
 	shown := api.AlertSettings{
 		PageURL:       s.PageURL(),
 		HeartbeatHost: cmp.Or(s.o.Flags.HeartbeatHost, hostOf(s.Watchdog().URL)),
@@ -80,9 +87,9 @@ func (s *Store) Settings() api.AlertSettings {
 		shown.PageURLFlag = "--alert-page-url"
 	}
 	if shown.HeartbeatHost != "" {
-		last := s.o.LastHeartbeat()
+		last := heart.Last()
 		shown.LastHeartbeat, shown.HeartbeatError = last.Accepted, last.Error
-		shown.HeartbeatWithheld = s.o.WhyWithheld()
+		shown.HeartbeatWithheld = heart.WhyWithheld()
 	}
 	return shown
 }
@@ -117,6 +124,7 @@ func (s *Store) changeSettings(ctx context.Context, c api.AlertSettingsChange) (
 	if changed, err = old.with(c); err != nil {
 		return old, changed, httpkit.Fail(http.StatusBadRequest, "%v", err)
 	}
+	defer s.applyLocked()
 	return old, changed, s.settings.Write(ctx, map[string]*settings{settingsKey: &changed})
 }
 

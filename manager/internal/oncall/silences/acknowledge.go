@@ -17,10 +17,10 @@ import (
 // maxAcknowledgements is many times the incidents that can be open. Timelines keep the older ones.
 const maxAcknowledgements = 2000
 
-// acknowledgement returns that of an incident. It returns nil if there is none, or if the incident has since become
+// Acknowledgement returns that of an incident. It returns nil if there is none, or if the incident has since become
 // worse, had news, had its all-clear or returned after one.
-func (s *Store) acknowledgement(in api.Incident) *api.Acknowledgement {
-	ack, ok := s.acks.All()[in.ID]
+func (s *Set) Acknowledgement(in api.Incident) *api.Acknowledgement {
+	ack, ok := s.acks[in.ID]
 	isOutdated := slices.ContainsFunc([]time.Time{in.News().Announced, in.AllClear, in.Relapsed}, ack.At.Before)
 	if !ok || isOutdated || alerting.Worse(in.Severity, ack.Severity) {
 		return nil
@@ -33,9 +33,9 @@ func withVersion(ack api.Acknowledgement) api.Acknowledgement {
 	return ack
 }
 
-// isOpen reports whether an incident lasts, or has ended so recently that its cause would reopen it.
-func isOpen(in api.Incident) bool {
-	return in.Until.IsZero() || in.Kind != api.IncidentAlert && in.Kind != api.IncidentOther && time.Since(in.Until) <= alerting.ReopenWithin
+// IsOpen reports whether an incident lasts, or has ended so recently that its cause would reopen it.
+func IsOpen(in *api.Incident, now time.Time) bool {
+	return in.Until.IsZero() || in.Kind != api.IncidentAlert && in.Kind != api.IncidentOther && now.Sub(in.Until) <= alerting.ReopenWithin
 }
 
 // Acknowledge sets or replaces the acknowledgement of an incident that lasts or may return.
@@ -44,7 +44,7 @@ func (s *Store) Acknowledge(ctx context.Context, in api.Incident, by, note strin
 	switch {
 	case len(ack.Note) > maxText:
 		return ack, httpkit.Fail(http.StatusBadRequest, "note: want at most %d bytes", maxText)
-	case !isOpen(in):
+	case !IsOpen(&in, ack.At):
 		return ack, httpkit.Fail(http.StatusConflict, "incident %s has ended, so there is nothing to acknowledge", in.ID)
 	}
 	s.mu.Lock()
@@ -63,7 +63,7 @@ func (s *Store) Acknowledge(ctx context.Context, in api.Incident, by, note strin
 
 // Unacknowledge withdraws the acknowledgement of an incident, if it has one.
 func (s *Store) Unacknowledge(ctx context.Context, in api.Incident, by string) error {
-	if s.acknowledgement(in) == nil {
+	if s.Set().Acknowledgement(in) == nil {
 		return nil
 	}
 	err := s.acks.Write(ctx, map[string]*api.Acknowledgement{in.ID: nil})

@@ -26,8 +26,8 @@ func calleesOf(id binnacle.BackendID, addresses []binnacle.BackendID) (all []cal
 
 // fitsBackends reports whether a matcher fits all backends of a subject. Of a host whose ports a stock KrakenD counts as
 // one, it must fit each port that may be to blame.
-func (s *Store) fitsBackends(m *matcher, sub *subject) bool {
-	names := s.o.Backends.Directory()
+func (s *Set) fitsBackends(m *matcher, sub *Subject) bool {
+	names := s.names.Backends
 	var callees []callee
 	for _, text := range s.label(sub, labelBackend) {
 		id := binnacle.BackendID(text)
@@ -76,7 +76,7 @@ func (m *matcher) namesCallee(names *backendnames.Directory, c callee) bool {
 
 // problemOfBackend returns "" if a matcher names a backend that is known.
 func (c *check) problemOfBackend(m *matcher) string {
-	names := c.o.Backends.Directory()
+	names := c.o.Names().Backends
 	known := c.known.Backends()
 	var callees []callee
 	for _, text := range known {

@@ -36,7 +36,7 @@ func (s *silence) inForce() []silence {
 }
 
 // allInForce yields those of all stored silences.
-func (s *Store) allInForce(yield func(silence) bool) {
+func (s *Set) allInForce(yield func(silence) bool) {
 	for one := range s.all {
 		if one.Former == nil { // This is usual, and needs no copy.
 			if !yield(one) {

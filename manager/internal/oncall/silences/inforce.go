@@ -13,7 +13,7 @@ import (
 // it leaves out those that are confined to other groups. The one that ends last comes first.
 func (s *Store) InForce(hasGroup func(binnacle.Group) bool) (list []api.Silence) {
 	now := time.Now()
-	for one := range s.all {
+	for one := range s.Set().all {
 		hasBegun := !now.Before(one.StartsAt) && now.Before(one.EndsAt)
 		if hasBegun && (hasGroup == nil || slices.ContainsFunc(s.reach(&one), hasGroup)) {
 			list = append(list, one.at(now))
@@ -25,7 +25,7 @@ func (s *Store) InForce(hasGroup func(binnacle.Group) bool) (list []api.Silence)
 
 // reach returns the known groups that the matchers of a silence leave.
 func (s *Store) reach(one *silence) (groups []binnacle.Group) {
-	d := s.o.Services()
+	d := s.o.Names().Services
 	for _, member := range d {
 		excludes := func(m *matcher) bool {
 			switch {
@@ -46,26 +46,23 @@ func (s *Store) reach(one *silence) (groups []binnacle.Group) {
 }
 
 // SilencedUntil returns the end of the time in which silences hold back any outage of a group, or zero if none
-// does now. s may be nil.
-func (s *Store) SilencedUntil(g binnacle.Group) (until time.Time) {
+// does now.
+func (s *Set) SilencedUntil(g binnacle.Group, now time.Time) (until time.Time) {
 	// A chain of silences and windows can go on for a year. Its first ones are enough for a reader.
 	const mostLinks = 100
 
-	if s == nil {
-		return until
-	}
 	// An outage can be anywhere in the service, and can be a failure or a silence of its gateways.
 	in := &api.Incident{Kind: api.IncidentFailing, Severity: api.Critical, Groups: []binnacle.Group{g}}
-	outage := &subject{alert: alertOf(in), incident: in, isHarm: true, groups: in.Groups}
+	outage := &Subject{alert: alertOf(in), incident: in, isHarm: true, groups: in.Groups}
 	outage.kinds = []api.IncidentKind{api.IncidentFailing, api.IncidentNoTraffic}
 	var fitting []silence
 	for one := range s.all {
-		if time.Now().Before(one.EndsAt) && s.fits(&one, outage) {
+		if now.Before(one.EndsAt) && s.fits(&one, outage) {
 			fitting = append(fitting, one)
 		}
 	}
 	for range mostLinks {
-		at := cmp.Or(until, time.Now())
+		at := cmp.Or(until, now)
 		i := slices.IndexFunc(fitting, func(one silence) bool { return one.holds(at) })
 		if i < 0 {
 			break

@@ -49,18 +49,13 @@ func (s *silence) fitsAnyLabels() bool {
 	return !slices.ContainsFunc(s.matchers, func(m *matcher) bool { return !m.Matches("") })
 }
 
-// Matching returns the ids of the silences that match an alert at some time. in is the alert's incident, or zero.
-// A matcher must fit all groups, endpoints, backends, nodes or kinds of an incident, so that maintenance in one
-// place hides no harm in another.
-func (s *Store) Matching(a api.Alert, in api.Incident, at time.Time) (ids []string) {
-	var sub *subject
+// Matching returns the ids of the silences that match a subject at some time. A matcher must fit all its groups,
+// endpoints, backends, nodes or kinds, so that maintenance in one place hides no harm in another.
+func (s *Set) Matching(sub *Subject, at time.Time) (ids []string) {
 	for one := range s.allInForce {
 		// A fixed rule fires for less than this time after a recovery.
 		if at.Before(one.StartsAt) || at.Sub(one.EndsAt) > alerting.ReopenWithin {
 			continue
-		}
-		if sub == nil {
-			sub = s.subjectOf(a, &in)
 		}
 		holdsNow := one.holds(at)
 		heldAtRecovery := at.Sub(sub.recovered) <= alerting.ReopenWithin && one.KnowsNames && one.holds(sub.recovered)
@@ -73,10 +68,9 @@ func (s *Store) Matching(a api.Alert, in api.Incident, at time.Time) (ids []stri
 }
 
 // fits reports whether all matchers of a silence fit a subject, at whatever time.
-func (s *Store) fits(one *silence, sub *subject) bool {
+func (s *Set) fits(one *silence, sub *Subject) bool {
 	for _, m := range one.matchers {
-		isOfLine := m.Name == LabelIncidentID && m.Type == labels.MatchEqual && m.Value != "" &&
-			m.Value == s.pairs.Load().lines[alerting.Key(sub.alert)].ID
+		isOfLine := m.Name == LabelIncidentID && m.Type == labels.MatchEqual && m.Value != "" && m.Value == sub.line
 		if isOfLine {
 			continue
 		}
@@ -87,7 +81,7 @@ func (s *Store) fits(one *silence, sub *subject) bool {
 	return true
 }
 
-func (s *Store) matcherFits(one *silence, m *matcher, sub *subject) bool {
+func (s *Set) matcherFits(one *silence, m *matcher, sub *Subject) bool {
 	label, hasLabel := sub.alert.Labels[m.Name]
 	switch {
 	case m.aspect == "" && m.Name == labelBackend:
@@ -97,7 +91,7 @@ func (s *Store) matcherFits(one *silence, m *matcher, sub *subject) bool {
 	case hasLabel: // It comes from a team's own rule.
 		return m.Matches(label)
 	case m.isOfService() && len(sub.groups) > 0:
-		d := s.o.Services()
+		d := s.names.Services
 		selected := d.Select(m.choiceOf(d))
 		return !slices.ContainsFunc(sub.groups, func(g binnacle.Group) bool { return !selected.Owns(g) })
 	case m.isOfService():
@@ -116,7 +110,7 @@ func (s *Store) matcherFits(one *silence, m *matcher, sub *subject) bool {
 
 // fittedBefore reports whether a matcher fits by the rules of the versions that knew only labels, groups, backends
 // and nodes. A silence that one of those has stored must hold back no more than it did.
-func (s *Store) fittedBefore(m *matcher, sub *subject) bool {
+func (s *Set) fittedBefore(m *matcher, sub *Subject) bool {
 	var values []string
 	switch m.Name {
 	case binnacle.LabelGroup:

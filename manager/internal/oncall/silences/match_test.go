@@ -97,7 +97,7 @@ func everythingRaised() map[string]raised {
 func wantHeld(t *testing.T, s *Store, matchers, want string) {
 	t.Helper()
 	for name, r := range everythingRaised() {
-		isHeld := s.Matching(r.Alert, r.in, time.Now()) != nil
+		isHeld := s.Set().Matching(SubjectOf(r.Alert, &r.in, ""), time.Now()) != nil
 		if isWanted := strings.Contains(" "+want+" ", " "+name+" "); isHeld != isWanted {
 			t.Errorf("%s: %s is held back: got %v; want %v", matchers, name, isHeld, isWanted)
 		}

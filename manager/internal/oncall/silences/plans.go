@@ -99,14 +99,14 @@ func (s *Store) Planned(e outages.Episode) []outages.Episode {
 
 // plansOf returns the windows in which all of an episode was planned. It also reports whether other plans have its time.
 func (s *Store) plansOf(e *outages.Episode) (_ timerange.Spans, hasOthers bool) {
-	harm := e.Spans.Hull()
+	harm, set := e.Spans.Hull(), s.Set()
 	var planned []timerange.Span
 	// windowsOf returns those of some terms that the episode fits.
 	windowsOf := func(terms []silence) timerange.Spans {
 		var fitting []timerange.Span
 		for i := range terms {
 			windows := terms[i].windows(harm)
-			if len(windows) > 0 && s.fits(&terms[i], subjectOfHarm(&e.Incident)) {
+			if len(windows) > 0 && set.fits(&terms[i], subjectOfHarm(&e.Incident)) {
 				fitting = append(fitting, windows...)
 			} else if len(windows) > 0 {
 				hasOthers = true
@@ -138,7 +138,7 @@ func (s *Store) plansOf(e *outages.Episode) (_ timerange.Spans, hasOthers bool) 
 			planned = append(planned, w)
 		}
 	}
-	for one := range s.all {
+	for one := range set.all {
 		add(one)
 	}
 	for _, one := range s.pastPlans.All() {
@@ -149,6 +149,10 @@ func (s *Store) plansOf(e *outages.Episode) (_ timerange.Spans, hasOthers bool) 
 
 // Held returns the times of a range in which any silence fits some harm.
 func (s *Store) Held(harm *api.Incident, within timerange.Span) timerange.Spans {
+	return s.Set().held(harm, within)
+}
+
+func (s *Set) held(harm *api.Incident, within timerange.Span) timerange.Spans {
 	var held []timerange.Span
 	for one := range s.allInForce {
 		if windows := one.windows(within); windows != nil && s.fits(&one, subjectOfHarm(harm)) {
@@ -160,7 +164,7 @@ func (s *Store) Held(harm *api.Incident, within timerange.Span) timerange.Spans 
 
 // MarkHeld returns an incident for the receivers. Its episodes that a silence fits are no news, although the silence
 // does not fit all of it. If others last, its summary begins with those.
-func (s *Store) MarkHeld(whole api.Incident) api.Incident {
+func (s *Set) MarkHeld(whole api.Incident, now time.Time) api.Incident {
 	if len(whole.Episodes) <= 1 || whole.Episodes[0].Groups != nil {
 		return whole
 	}
@@ -171,8 +175,8 @@ func (s *Store) MarkHeld(whole api.Incident) api.Incident {
 		in.Kind, in.Severity, in.Backends = e.Kind, e.Severity, e.Backends
 		in.BackendAddress = e.BackendAddress
 		in.Endpoints, in.EndpointCount = e.Endpoints, e.EndpointCount
-		lastSeen := cmp.Or(e.Until, time.Now())
-		isHeld := len(s.Held(&in, timerange.Span{Since: lastSeen, Until: lastSeen.Add(1)})) > 0
+		lastSeen := cmp.Or(e.Until, now)
+		isHeld := len(s.held(&in, timerange.Span{Since: lastSeen, Until: lastSeen.Add(1)})) > 0
 		if isHeld {
 			whole.Episodes[i].Announced = time.Time{}
 		}
@@ -191,8 +195,8 @@ func (s *Store) MarkHeld(whole api.Incident) api.Incident {
 }
 
 // subjectOfHarm returns a subject that has only what in says, and so stays the same after the incident has ended.
-func subjectOfHarm(in *api.Incident) *subject {
-	sub := &subject{alert: alertOf(in), incident: in, isHarm: true, groups: in.Groups, backends: in.Backends}
+func subjectOfHarm(in *api.Incident) *Subject {
+	sub := &Subject{alert: alertOf(in), incident: in, isHarm: true, groups: in.Groups, backends: in.Backends}
 	sub.blaming = []api.Incident{{Backends: in.Backends, BackendAddress: in.BackendAddress}}
 	sub.kinds = []api.IncidentKind{in.Kind}
 	if len(in.Endpoints) >= in.EndpointCount {

@@ -46,13 +46,14 @@ func (s *Store) tryOnPast(ctx context.Context, one *silence) (api.SilencePreview
 	if err != nil {
 		return p, fmt.Errorf("read the incidents: %w", err)
 	}
+	set := s.Set()
 	for i := range past {
 		in := &past[i]
 		if in.Severity == api.Info {
 			continue
 		}
 		p.Total++
-		if !s.fits(one, s.subjectOf(s.pairs.Load().alerts[in.ID], in)) {
+		if !set.fits(one, s.subjectOf(in)) {
 			continue
 		}
 		if one.schedule != nil && !one.schedule.contains(in.Since, in.Until, now) {

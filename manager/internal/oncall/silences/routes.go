@@ -84,17 +84,6 @@ func (a API) previewSilence(r *http.Request) (api.SilencePreview, error) {
 	return a.Silences.Preview(r.Context(), matchers, repeat)
 }
 
-// Marked returns a copy of list with what is acknowledged and silenced. s may be nil.
-func (s *Store) Marked(list ...api.Incident) []api.Incident {
-	list = slices.Clone(list)
-	for i := range list {
-		if s != nil {
-			s.Mark(&list[i])
-		}
-	}
-	return list
-}
-
 // confinedTo returns the groups to which one of the matchers confines a silence, if p operates all of them.
 func (a API) confinedTo(p access.Principal, matchers []api.Matcher) (groups []binnacle.Group, by string) {
 	for _, m := range matchers {
@@ -267,7 +256,7 @@ func (a API) unacknowledgeIncident(r *http.Request) error {
 
 func (a API) claimAcknowledgement(r *http.Request, in api.Incident) error {
 	return feature.Claim(r.Context(), "incident "+in.ID, func() string {
-		if ack := a.Silences.acknowledgement(in); ack != nil {
+		if ack := a.Silences.Set().Acknowledgement(in); ack != nil {
 			return ack.Version
 		}
 		return ""

@@ -80,12 +80,12 @@ func TestARepeatingSilenceLastsForAYear(t *testing.T) {
 		s := open()
 		outage := incidentAt("", api.IncidentFailing)
 		for after, want := range map[time.Duration]bool{-1: false, 0: true, 2 * time.Hour: false, day: false, 52 * week * day: true, 53 * week * day: false} {
-			if got := s.Matching(outage.Alert, outage.in, first.Add(after)) != nil; got != want {
+			if got := s.Set().Matching(SubjectOf(outage.Alert, &outage.in, ""), first.Add(after)) != nil; got != want {
 				t.Errorf("%v after the first start: got %v; want %v", after, got, want)
 			}
 		}
 		testkit.Step(time.Minute)
-		if err := s.End(t.Context(), created.ID, "me"); err != nil || s.Matching(outage.Alert, outage.in, first) != nil {
+		if err := s.End(t.Context(), created.ID, "me"); err != nil || s.Set().Matching(SubjectOf(outage.Alert, &outage.in, ""), first) != nil {
 			t.Errorf("it has not ended: %v", err)
 		}
 	})

@@ -1,5 +1,5 @@
 // Package silences keeps silences and acknowledgements in the control state, and says which of them
-// apply to an alert or an incident. Package notify decides what that means for each receiver.
+// apply to an alert or an incident. Package notifications decides what that means for their messages.
 package silences
 
 import (
@@ -28,8 +28,8 @@ import (
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
-	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
 )
 
 const (
@@ -47,19 +47,18 @@ type Options struct {
 	History History
 	Firing  func() []api.Alert
 	Rules   func() []*rules.Group
-	// Account returns what has been found out about the alert of a fixed rule, with its endpoints and backends.
-	Account func(api.Alert) (api.Incident, bool)
-	// Services returns the services and environments, and Known the other names that the caller of ctx may see.
+	// Services returns the present services, and Known the other names that the caller of ctx may see.
 	Services func() services.Directory
 	Known    func(ctx context.Context) filters.Known
-	// Backends has their names. It may be nil.
-	Backends *backendnames.Store
+	// Names returns those that matchers compare. It must be cheap, and may be a moment old.
+	Names func() wording.Names
 	// Interval returns the time between two exports of a group, or 0 if that is not known.
 	Interval func(binnacle.Group) time.Duration
 	// Cluster is the label "cluster" that alerts get when they are sent.
-	Cluster  string
-	NodeName func(binnacle.NodeID) string
-	Log      *slog.Logger
+	Cluster string
+	// Changed is called when there is a new Set. It must not block.
+	Changed func()
+	Log     *slog.Logger
 }
 
 // A Store holds the silences and acknowledgements. It is safe for concurrent use. Only the leader
@@ -71,7 +70,7 @@ type Store struct {
 	plain, extended *mirror.Map[silence]
 	pastPlans       *mirror.Map[silence]
 	acks            *mirror.Map[api.Acknowledgement] // by the id of the incident
-	pairs           atomic.Pointer[pairs]
+	open            atomic.Pointer[map[string]*Subject]
 	// checked has the warnings of the silences by their ids, as of the last check.
 	checked  atomic.Pointer[map[string][]string]
 	checking sync.Mutex // orders the checks
@@ -80,7 +79,7 @@ type Store struct {
 // Open reads the control state. Run follows it.
 func Open(ctx context.Context, o Options) (s *Store, err error) {
 	s = &Store{o: o}
-	s.pairs.Store(&pairs{})
+	s.Follow(nil)
 	s.checked.Store(&map[string][]string{})
 	if s.plain, err = mirror.Open[silence](ctx, o.State, plainPrefix, o.Log); err != nil {
 		return nil, fmt.Errorf("read the silences: %w", err)
@@ -109,19 +108,29 @@ func (s *Store) Run(ctx context.Context) error {
 			s.checkStored(ctx)
 		}
 	})
-	for sleep.For(ctx, reviewEvery) == nil {
-		s.mu.Lock()
-		s.reviewLocked(ctx)
-		s.mu.Unlock()
+	for review := time.After(reviewEvery); ; {
+		select {
+		case <-ctx.Done():
+			wg.Wait()
+			return nil
+		case <-s.acks.Changed():
+		case <-s.plain.Changed():
+		case <-s.extended.Changed():
+		case <-review:
+			s.mu.Lock()
+			s.reviewLocked(ctx)
+			s.mu.Unlock()
+			review = sleep.NextTick(reviewEvery)
+			continue
+		}
+		s.o.Changed()
 	}
-	wg.Wait()
-	return nil
 }
 
 // List returns all silences, the latest end first.
 func (s *Store) List() (list []api.Silence) {
 	now := time.Now()
-	for one := range s.all {
+	for one := range s.Set().all {
 		shown := one.at(now)
 		if shown.State != api.SilenceExpired {
 			shown.Warnings = (*s.checked.Load())[one.ID]

@@ -19,6 +19,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
 )
 
 // nodeDown is a history with one line of the summary, and the alert that it stands for.
@@ -37,7 +38,6 @@ func (*nodeDown) Get(id string) (api.Incident, bool) { return downLine, id == do
 func (*nodeDown) Latest(key string) (api.Incident, bool) {
 	return api.Incident{ID: "2", Key: key}, true
 }
-func (*nodeDown) Harmed(string) ([]api.IncidentEndpoint, []binnacle.BackendID) { return nil, nil }
 func (*nodeDown) List(context.Context, time.Time, time.Time) ([]api.Incident, error) {
 	return []api.Incident{downLine}, nil
 }
@@ -49,6 +49,10 @@ func (h *nodeDown) Append(_ context.Context, _ string, e api.TimelineEntry) erro
 	return nil
 }
 
+func names() wording.Names {
+	return wording.Names{Services: directory, Nodes: map[binnacle.NodeID]string{"1": "gw-1"}}
+}
+
 // withStore runs a test in virtual time. Each call of open is a start on the same control state.
 func withStore(t *testing.T, test func(t *testing.T, open func() *Store)) {
 	synctest.Test(t, func(t *testing.T) {
@@ -56,11 +60,11 @@ func withStore(t *testing.T, test func(t *testing.T, open func() *Store)) {
 		history := &nodeDown{}
 		test(t, func() *Store {
 			s := must(Open(t.Context(), Options{
-				Rules: func() []*rules.Group { return nil }, Account: func(api.Alert) (api.Incident, bool) { return api.Incident{}, false },
+				Rules: func() []*rules.Group { return nil }, Changed: func() {},
 				Services: func() services.Directory { return directory }, Known: catalog().Known,
 				Interval: func(binnacle.Group) time.Duration { return 0 },
 				State:    control, History: history, Firing: func() []api.Alert { return []api.Alert{downAlert} },
-				Cluster: "prod", Log: testkit.Log(t), NodeName: func(id binnacle.NodeID) string { return "gw-" + string(id) },
+				Cluster: "prod", Log: testkit.Log(t), Names: names,
 			}))
 			go s.Run(t.Context())
 			return s
@@ -97,7 +101,9 @@ func TestMatching(t *testing.T) {
 			r.StartsAt = time.Now().Add(time.Hour)
 			created := must(open().Create(t.Context(), r, "me"))
 			s := open()
-			matches := func(d time.Duration) bool { return s.Matching(alert, in, r.StartsAt.Add(d)) != nil }
+			matches := func(d time.Duration) bool {
+				return s.Set().Matching(SubjectOf(alert, &in, ""), r.StartsAt.Add(d)) != nil
+			}
 			if matches(-1) || matches(0) != want || matches(time.Hour) {
 				t.Errorf("%s: got %v, %v, %v before, in and after its hour; want only %v in it", matchers, matches(-1), matches(0), matches(time.Hour), want)
 			}
@@ -134,20 +140,22 @@ func TestRefusalsAndBounds(t *testing.T) {
 	})
 }
 
-func TestWhatIsDoneToALineAppliesToItsAlert(t *testing.T) {
+func TestWhatIsDoneToALineOutlastsARestart(t *testing.T) {
 	withStore(t, func(t *testing.T, open func() *Store) {
 		before := open()
 		must(before.Acknowledge(t.Context(), downLine, "me", ""))
 		must(before.Create(t.Context(), request("incident_id = 1"), "me"))
 		s := open()
+		sub := SubjectOf(downAlert, &downLine, downLine.ID)
+		s.Follow(map[string]*Subject{downLine.ID: sub})
 		testkit.Step(time.Minute)
-		if in, _ := s.Incident(downAlert, ""); in.Acknowledged == nil || s.Matching(downAlert, in, time.Now()) == nil {
-			t.Errorf("after a restart: got %+v; want it acknowledged and silenced", in)
+		if s.Set().Acknowledgement(downLine) == nil || s.Set().Matching(sub, time.Now()) == nil {
+			t.Error("after a restart, it is not both acknowledged and silenced")
 		}
 		if got := s.o.History.(*nodeDown).timeline; !slices.Equal(got, []string{"acknowledged", "silenced"}) {
 			t.Errorf("the timeline has %q; want each once", got)
 		}
-		if s.acknowledgement(api.Incident{ID: "1", Severity: api.Critical}) != nil {
+		if s.Set().Acknowledgement(api.Incident{ID: "1", Severity: api.Critical}) != nil {
 			t.Error("the acknowledgement holds although the incident is critical now")
 		}
 	})

@@ -95,17 +95,6 @@ func (s *silence) at(t time.Time) api.Silence {
 	return shown
 }
 
-// all yields the stored silences.
-func (s *Store) all(yield func(silence) bool) {
-	for _, m := range []*mirror.Map[silence]{s.plain, s.extended} {
-		for _, one := range m.All() {
-			if !yield(one) {
-				return
-			}
-		}
-	}
-}
-
 func (s *Store) stored(id string) (silence, bool) {
 	if one, isPlain := s.plain.All()[id]; isPlain {
 		return one, true

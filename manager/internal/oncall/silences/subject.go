@@ -9,14 +9,17 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // This file finds out what an alert is about. Its labels say only a part of that.
 
-// A subject is an alert with all that it concerns.
-type subject struct {
+// A Subject is an alert with all that it concerns. It is never changed.
+type Subject struct {
 	alert    api.Alert
 	incident *api.Incident
+	// line is the id of the line that people see in place of the alert, or "".
+	line string
 	// isOwnRule says that a rule of the team has raised it, and isHarm that it tells of harm to requests.
 	isOwnRule, isHarm bool
 	// Each list is nil if it is not known, or does not apply.
@@ -30,23 +33,33 @@ type subject struct {
 	recovered time.Time
 }
 
-// subjectOf returns the subject of an alert. in is the alert's incident, or zero.
-func (s *Store) subjectOf(a api.Alert, in *api.Incident) *subject {
+// A Harm is an incident that explains an alert.
+type Harm struct {
+	api.Incident
+	// These have all its places, of which it lists only the worst. Both are nil if no more are known.
+	AllEndpoints []api.IncidentEndpoint
+	AllBackends  []binnacle.BackendID
+}
+
+// SubjectOf returns the subject of an alert and its incident, of which one may be zero. line is the id of the line that
+// people see in place of the alert, or "". harms explain an alert about the traffic.
+func SubjectOf(a api.Alert, in *api.Incident, line string, harms ...Harm) *Subject {
 	if len(a.Labels) == 0 {
 		a = alertOf(in)
 	}
-	sub := &subject{alert: a, incident: in, groups: in.Groups}
+	sub := &Subject{alert: a, incident: in, line: line, groups: in.Groups}
 	sub.isOwnRule = !alerting.IsBuiltIn(a.Name())
 	sub.isHarm = alerting.IsOfTraffic(a.Name())
 	if g, isOfGroup := alerting.GroupOf(a); isOfGroup && len(sub.groups) == 0 {
 		sub.groups = []binnacle.Group{g}
 	}
 	switch {
+	case alerting.IsIncidentRule(a.Name()) && harms == nil:
+		sub.addHarms([]Harm{{Incident: *in}})
 	case alerting.IsIncidentRule(a.Name()):
-		sub.blaming = []api.Incident{s.whole(in)}
-		s.addHarm(sub, sub.blaming)
+		sub.addHarms(harms)
 	case sub.isHarm:
-		s.addHarmOfFixedRule(sub)
+		sub.addHarmsOfFixedRule(harms)
 	default:
 		sub.backends = in.Backends
 	}
@@ -57,74 +70,46 @@ func (s *Store) subjectOf(a api.Alert, in *api.Incident) *subject {
 	return sub
 }
 
-// whole returns an incident with its key and its places. A receiver remembers it without those, and its alert fires
-// for some seconds after it has left the present ones.
-func (s *Store) whole(in *api.Incident) api.Incident {
-	if in.Key != "" {
-		return *in
-	}
-	if stored, isStored := s.o.History.Get(in.ID); isStored && stored.Kind == in.Kind {
-		return stored
-	}
-	return *in
-}
+// Groups returns those that it is about. It returns nil for the manager's own problems, and if they are not known.
+func (sub *Subject) Groups() []binnacle.Group { return sub.groups }
 
-// addHarmOfFixedRule gives the alert of a fixed rule the places of the incidents and of the account that explain it.
-func (s *Store) addHarmOfFixedRule(sub *subject) {
-	explanations := slices.DeleteFunc(s.o.History.Current(), func(in api.Incident) bool {
-		return !alerting.IsCovered(sub.alert, []api.Incident{in})
-	})
-	sub.blaming = explanations
-	if account, isKnown := s.o.Account(sub.alert); isKnown {
-		explanations = append(explanations, account)
-	}
-	s.addHarm(sub, explanations)
+func (sub *Subject) addHarmsOfFixedRule(harms []Harm) {
+	sub.addHarms(harms)
 	sub.kinds = []api.IncidentKind{api.IncidentFailing}
 
 	var recovered time.Time
 	hasRecovered := true
-	for _, in := range explanations {
+	for _, in := range harms {
 		if sub.alert.Name() == alerting.BackendErrorsRule {
 			sub.groups = slices.Concat(sub.groups, in.Groups)
 		}
 		hasRecovered = hasRecovered && !in.Until.IsZero() && in.Ending == ""
-		if in.Until.After(recovered) {
-			recovered = in.Until
-		}
+		recovered = timerange.Later(recovered, in.Until)
 	}
 	if hasRecovered {
 		sub.recovered = recovered
 	}
 }
 
-// addHarm adds the places and the kinds of some incidents.
-func (s *Store) addHarm(sub *subject, incidents []api.Incident) {
+// addHarms adds the places and the kinds of some incidents.
+func (sub *Subject) addHarms(harms []Harm) {
 	hasAllEndpoints := true
-	for i := range incidents {
-		in := &incidents[i]
-		endpoints, backends := s.placesOf(in)
-		hasAllEndpoints = hasAllEndpoints && len(endpoints) > 0 && len(endpoints) >= in.EndpointCount
-		sub.endpoints = append(sub.endpoints, endpoints...)
-		sub.backends = append(sub.backends, backends...)
-		sub.kinds = append(sub.kinds, kindsOf(in)...)
+	for _, h := range harms {
+		if h.AllBackends == nil {
+			h.AllEndpoints, h.AllBackends = h.Endpoints, h.Backends
+		}
+		if len(h.AllBackends) == 0 {
+			h.AllBackends = []binnacle.BackendID{""}
+		}
+		hasAllEndpoints = hasAllEndpoints && len(h.AllEndpoints) >= max(h.EndpointCount, 1)
+		sub.endpoints = append(sub.endpoints, h.AllEndpoints...)
+		sub.backends = append(sub.backends, h.AllBackends...)
+		sub.kinds = append(sub.kinds, kindsOf(&h.Incident)...)
+		sub.blaming = append(sub.blaming, h.Incident)
 	}
 	if !hasAllEndpoints {
 		sub.endpoints = nil
 	}
-}
-
-// placesOf returns the endpoints and the backends of an incident. The history has all of them only while the
-// incident can still return.
-func (s *Store) placesOf(in *api.Incident) ([]api.IncidentEndpoint, []binnacle.BackendID) {
-	latest, isStored := s.o.History.Latest(in.Key)
-	isLatest := in.ID == "" || (isStored && latest.ID == in.ID)
-	if endpoints, backends := s.o.History.Harmed(in.Key); isLatest && backends != nil {
-		return endpoints, backends
-	}
-	if len(in.Backends) == 0 {
-		return in.Endpoints, []binnacle.BackendID{""}
-	}
-	return in.Endpoints, in.Backends
 }
 
 // kindsOf returns the kinds of the episodes that last, or else of all.
@@ -163,18 +148,12 @@ func alertOf(in *api.Incident) api.Alert {
 	return api.Alert{Labels: labels}
 }
 
-// Concerned returns the groups that an alert is about. It returns nil for the manager's own problems, and if the
-// groups are not known.
-func (s *Store) Concerned(a api.Alert, in api.Incident) []binnacle.Group {
-	return s.subjectOf(a, &in).groups
-}
-
 // label returns the values of a label that is no name of a service, an environment, an endpoint or a kind. That of a
 // missing label is empty. It returns nil if harm could be anywhere, so that no matcher fits.
-func (s *Store) label(sub *subject, name string) (values []string) {
+func (s *Set) label(sub *Subject, name string) (values []string) {
 	switch name {
 	case "cluster":
-		return []string{cmp.Or(sub.alert.Labels[name], s.o.Cluster)}
+		return []string{cmp.Or(sub.alert.Labels[name], s.cluster)}
 	case LabelIncidentID:
 		return []string{sub.incident.ID}
 	case binnacle.LabelGroup:
@@ -183,7 +162,7 @@ func (s *Store) label(sub *subject, name string) (values []string) {
 		values = texts(sub.backends)
 	case labelNode:
 		for _, id := range sub.incident.Nodes {
-			values = append(values, s.o.NodeName(id))
+			values = append(values, s.names.Node(id))
 		}
 	default:
 		return []string{sub.alert.Labels[name]}

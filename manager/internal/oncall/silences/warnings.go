@@ -332,7 +332,7 @@ func (s *Store) checkStored(ctx context.Context) {
 	defer s.checking.Unlock()
 	known := s.namesOfViewers(ctx)
 	found := map[string][]string{}
-	for one := range s.all {
+	for one := range s.Set().all {
 		if _, isLeft := one.window(time.Now()); isLeft {
 			found[one.ID] = s.warnings(&one, known)
 		}

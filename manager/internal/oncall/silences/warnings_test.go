@@ -29,9 +29,7 @@ func BenchmarkCheckStored(b *testing.B) {
 			traffic := new(tallytest.Store)
 			traffic.Add(x)
 			s := must(Open(b.Context(), Options{
-				State: statetest.Memory(b), History: &nodeDown{}, Known: (&filters.Catalog{Metrics: traffic}).Known, Log: testkit.Log(b),
-				Account:  func(api.Alert) (api.Incident, bool) { return api.Incident{}, false },
-				NodeName: func(id binnacle.NodeID) string { return string(id) },
+				State: statetest.Memory(b), History: &nodeDown{}, Names: names, Changed: func() {}, Known: (&filters.Catalog{Metrics: traffic}).Known, Log: testkit.Log(b),
 				Interval: func(binnacle.Group) time.Duration { return 0 },
 				Rules:    func() []*rules.Group { return nil },
 				Firing:   func() []api.Alert { return nil },

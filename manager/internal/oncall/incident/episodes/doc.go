@@ -3,8 +3,8 @@
 //
 // Make takes these steps:
 //
-//  1. belong.go gives each finding to an episode, by its endpoints and its time. burn.go and silent.go do that for
-//     error budgets and for gateways that do not report.
+//  1. belong.go gives each finding to an episode, by its endpoints and its time. burn.go, silent.go and steady.go do
+//     that for error budgets, for gateways that do not report, and for fixed rules.
 //  2. claim.go gives each harmed request of the counted traffic to at most one episode. measure.go finds the bounds
 //     and the counts of each in what it has got, and figures.go applies them.
 //  3. split.go begins an episode where the counts show other endpoints, another reason or far more harm. origin.go

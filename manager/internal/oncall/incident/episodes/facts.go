@@ -16,8 +16,9 @@ type Facts struct {
 	Now time.Time
 
 	// Findings has the causes that last or have just ended. One that it lacks goes on.
-	Findings []harm.Finding
-	Burns    []Burn
+	Findings       []harm.Finding
+	Burns          []Burn
+	SteadyFindings map[Rule]SteadyFinding
 	// Gateways has the groups that are expected to report. It counts only if HearsAll is set.
 	Gateways []Gateways
 	HearsAll bool

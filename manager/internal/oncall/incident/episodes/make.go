@@ -27,7 +27,9 @@ const (
 type State struct {
 	// Incidents has the oldest first.
 	Incidents []*Incident
-	lastID    int
+	// Steady has those of fixed rules.
+	Steady map[Rule]Steady
+	lastID int
 	// started is when the manager did.
 	started time.Time
 }
@@ -75,6 +77,7 @@ func Make(before State, facts Facts) State {
 		m.follow(in, e)
 	}
 	m.followGateways()
+	m.followSteady()
 	m.agree()
 	m.countAndSplit()
 	for in, e := range m.lasting() {
@@ -224,6 +227,15 @@ func (m *maker) countUsers(in *Incident) {
 		in.ReportedUsers = found
 		in.UserLinks = wording.UserLinks(in.Searches())
 	}
+}
+
+// Raised returns a record for each group that has an alert. That lasts for as long as the incident can be reopened, so
+// a cause that returns fires no second one.
+func (in *Incident) Raised(now time.Time) []history.Record {
+	return slices.DeleteFunc(slices.Clone(in.ByGroup()), func(one history.Record) bool {
+		hasExpired := len(in.SilentGroups) > 1 && !one.Until.IsZero() && now.Sub(one.Until) > reopenWithin
+		return in.IsPast || hasExpired
+	})
 }
 
 // Harmed returns all endpoints and backends of the episodes that last, or of all once the incident has ended. The

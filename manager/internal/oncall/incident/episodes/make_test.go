@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -26,6 +27,11 @@ func TestThePackageHasNoClockLockOrIO(t *testing.T) {
 			t.Errorf("%s has %s", name, found)
 		}
 	}
+}
+
+func TestFactsAndStatesArePlainData(t *testing.T) {
+	testkit.PlainData[Facts](t)
+	testkit.PlainData[State](t)
 }
 
 func TestMakeChangesNothingThatItGets(t *testing.T) {

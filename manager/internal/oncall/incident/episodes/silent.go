@@ -42,6 +42,14 @@ type Gateways struct {
 // PlainGroup returns a group without the prefix of a proxy, which comes and goes with the other gateways.
 func PlainGroup(g binnacle.Group) string { return strings.TrimPrefix(string(g), dialect.ProxyPrefix) }
 
+// IsUnreported reports whether an incident lasts because the gateways of a group do not report.
+func (s *State) IsUnreported(g binnacle.Group) bool {
+	return slices.ContainsFunc(s.Incidents, func(in *Incident) bool {
+		one := silentGroup(in.SilentGroups, g)
+		return one != nil && one.Until.IsZero()
+	})
+}
+
 // silentGroup returns the record of a group, or nil.
 func silentGroup(all []history.Record, g binnacle.Group) *history.Record {
 	i := slices.IndexFunc(all, func(one history.Record) bool { return PlainGroup(one.Group) == PlainGroup(g) })

@@ -10,6 +10,9 @@ const (
 	EndingRejected = "The next requests were all rejected, so nothing showed that it had recovered."
 	// EndingUnproven is for harm whose endpoints may have had requests since.
 	EndingUnproven = "Nothing showed that its endpoints had recovered."
+	// These two are for the failures of a fixed rule that no longer fires.
+	EndingTooFew = "Too few requests have come since to show that it has recovered."
+	EndingBelow  = "It has not recovered, but the share has fallen below the threshold of the alert."
 	// EndingUnseen is for harm in a group that is no longer expected to report.
 	EndingUnseen     = "Its gateways no longer report, so nothing shows that it has recovered."
 	EndingRetired    = "The gateways have not returned: they were retired."

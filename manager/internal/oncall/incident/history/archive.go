@@ -139,6 +139,18 @@ func (a *archive) All() []*Stored {
 	return slices.SortedFunc(maps.Values(a.byID), func(x, y *Stored) int { return y.serial - x.serial })
 }
 
+// Since returns the incidents that last, or have ended since some time, in no order.
+func (a *archive) Since(t time.Time) (list []*Stored) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, s := range a.byID {
+		if s.Until.IsZero() || !s.Until.Before(t) {
+			list = append(list, s)
+		}
+	}
+	return list
+}
+
 // Open returns the incidents that last, by key.
 func (a *archive) Open() map[string]Stored {
 	a.mu.Lock()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
@@ -99,6 +100,18 @@ func (r *Record) tellsMore(old *Record) bool {
 		return len(r.Parts) > len(old.Parts)
 	}
 	return !slices.EqualFunc(r.Parts, old.Parts, func(a, b Record) bool { return a.Until.IsZero() == b.Until.IsZero() && !a.Replaces(&b) })
+}
+
+// Show returns the incident of a record with all that follows from it, apart from the names of consumers.
+func (r Record) Show() api.Incident {
+	r.Groups = services.OfIncident(r.Incident)
+	r.Title = r.MakeTitle()
+	r.SetEpisodes()
+	r.Card = r.MakeCard()
+	if why := r.Wording.Traced; why != "" {
+		r.TracedCause = why.Describe().Text
+	}
+	return r.Incident
 }
 
 // SetEpisodes sets the episodes of an incident of the traffic. While it lasts, it is as severe as they are at present.

@@ -26,6 +26,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/testing/fleet"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
 	"github.com/binnacle-project/binnacle/otlp"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
@@ -68,7 +69,10 @@ func watch(t *testing.T, w *world, via string) (seen []*episode) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, run := range append(loops, watcher.Run) {
+		watch := func(ctx context.Context) error {
+			return watcher.Run(ctx, func(context.Context) ([]api.Trouble, []api.Alert) { return nil, nil })
+		}
+		for _, run := range append(loops, watch) {
 			running.Go(func() { _ = run(ctx) })
 		}
 		running.Go(func() { seen = follow(w, watcher.Current) })
@@ -89,8 +93,8 @@ func watcherOptions(t *testing.T, w *world) incident.Options {
 	}
 	yes := func() bool { return true }
 	return incident.Options{
-		Store: statetest.Memory(t), Events: log, Ready: yes, Leads: yes, CutOff: func() bool { return false }, Alert: func() {}, Log: quiet, Metrics: metrics.NewSet(),
-		NodeNames: func() map[binnacle.NodeID]string { return nil },
+		Store: statetest.Memory(t), Events: log, Ready: yes, Leads: yes, CutOff: func() bool { return false }, Changed: func(bool) {}, Log: quiet, Metrics: metrics.NewSet(),
+		Names: func() wording.Names { return wording.Names{} },
 		Endpoints: func(_ context.Context, _ binnacle.Group, revision binnacle.Revision) (list []api.Endpoint, _ error) {
 			for _, e := range w.Endpoints {
 				if !slices.ContainsFunc(w.faults, func(f *fault) bool { return f.revision == revision && f.endpoint == e }) {
@@ -100,8 +104,7 @@ func watcherOptions(t *testing.T, w *world) incident.Options {
 			return list, nil
 		},
 		Rollouts: func(context.Context) ([]api.Rollout, error) { return w.recentRollouts(), nil },
-		Lines:    func(context.Context) []api.Trouble { return nil }, Firing: func() []api.Alert { return nil },
-		Secret: []byte("score"), Erased: func(string, time.Time) bool { return false },
+		Secret:   []byte("score"), Erased: func(string, time.Time) bool { return false },
 	}
 }
 

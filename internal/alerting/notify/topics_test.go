@@ -73,25 +73,25 @@ func TestEpisodesOfOneMomentAreAllTold(t *testing.T) {
 		return api.IncidentEpisode{Severity: severity, Summary: []api.Phrase{{Text: text}}, Announced: announced}
 	}
 	now := time.Date(2030, 1, 1, 10, 0, 0, 0, time.UTC)
-	in := api.Incident{Episodes: []api.IncidentEpisode{
+	in := api.Incident{ID: "1", Episodes: []api.IncidentEpisode{
 		episode("First.", api.Critical, time.Time{}),
 		episode("Slow.", api.Warning, now),
 		episode("Down.", api.Critical, now),
 	}}
 	e := entry{Alert: critical}
-	e.take(alerting.Story{Incident: in})
+	e.take(about(in))
 	n := notice{e, stepEpisode}
 	if severity, text := n.says(); severity != api.Critical || text != "Down. Slow." {
 		t.Errorf("got %s %q; want both new episodes, the critical one first", severity, text)
 	}
 
 	e.told = n.taken(now)
-	e.take(alerting.Story{Incident: in})
+	e.take(about(in))
 	if e.hasNews() {
 		t.Error("the same episodes are news again")
 	}
 	in.Episodes = append(in.Episodes, episode("Also down.", api.Critical, now.Add(2*time.Second)))
-	e.take(alerting.Story{Incident: in})
+	e.take(about(in))
 	if _, text := (notice{e, stepEpisode}).says(); !e.hasNews() || text != "Also down." {
 		t.Errorf("two seconds later: got the news %t with %q; want the further episode", e.hasNews(), text)
 	}

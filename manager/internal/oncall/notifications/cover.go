@@ -1,0 +1,34 @@
+package notifications
+
+import (
+	"slices"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/alerting"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+)
+
+// harmShowsWithin is how long after a rollback the detector may still find what it took back.
+const harmShowsWithin = 2*harm.ExportInterval + 2*harm.Tick
+
+// isCovered reports whether people should not hear of an alert yet, or another conversation stands for it.
+func (d *decider) isCovered(a api.Alert) bool {
+	if in := d.live(a); in != nil {
+		// A warning would be repeated in a moment. A changed rule follows its incident only with its next evaluation.
+		isOutage := in.Severity == api.Critical && !in.IsUnreported() && !in.IsLowered()
+		isOvertaken := a.Severity() == api.Warning && (in.IsImminent || isOutage)
+		return in.Until.IsZero() && (in.IsUnconfirmed || isOvertaken)
+	}
+	if r, hasFailed := d.list.rolloutOf(a); hasFailed {
+		hasServed := len(r.Confirmed)+len(r.Returned) > 0
+		return r.IsBlamed || (hasServed && d.isBefore(a.Since.Add(harmShowsWithin)))
+	}
+	if a.Redundant {
+		return alerting.IsCovered(a, d.list.Current) || d.repeatsBackend(a)
+	}
+	return slices.ContainsFunc(d.SilentGroups, func(s incident.Silence) bool {
+		isOfItsNodes := (a.Name() == alerting.NodeDownRule && s.Group == groupOf(a)) || (a.Name() == alerting.NoReadyNodeRule && !s.IsUnmanaged)
+		return isOfItsNodes && d.Now.After(s.Since) && (s.Until.IsZero() || d.isBefore(s.Until))
+	})
+}
