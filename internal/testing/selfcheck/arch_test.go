@@ -58,7 +58,7 @@ var managerLayers = [][]string{
 	{"manager/internal/oncall/"},
 	{"manager/internal/observe", "manager/health"},
 	{"manager/replication"},
-	{"manager/internal/clients"},
+	{"manager/internal/clients", "manager/internal/objects"},
 	{"manager/internal/feature", "manager/internal/peers", "manager/backup", "manager/pagetls", "manager/revocations", "manager/sso"},
 	{"manager/peering"},
 	{"manager/access", "manager/httpkit", "manager/internal/self/exposition"},

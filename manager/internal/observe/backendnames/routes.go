@@ -9,7 +9,6 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
@@ -76,13 +75,11 @@ func (a API) set(r *http.Request, body feature.Body[api.BackendNameRequest]) (no
 	if err := feature.Require(r.Context(), feature.BackendNames); err != nil {
 		return none, err
 	}
-	if err := a.claim(r); err != nil {
-		return none, err
-	}
-	former, err := a.change(r.Context(), name, hosts)
+	former, err := a.Names.Set(r.Context(), name, hosts)
 	if err != nil {
 		return none, err
 	}
+	feature.CallOf(r.Context()).Unchanged = len(former) == 0
 	saved := a.viewOf(r.Context()).describe(name)
 	for _, other := range slices.Sorted(maps.Keys(former)) {
 		taken := slices.DeleteFunc(slices.Clone(former[other]), func(h binnacle.BackendID) bool { return !slices.Contains(hosts, h) })
@@ -95,34 +92,13 @@ func (a API) set(r *http.Request, body feature.Body[api.BackendNameRequest]) (no
 
 func (a API) remove(r *http.Request) error {
 	name := r.PathValue("name")
-	if err := a.claim(r); err != nil {
-		return err
-	}
-	if _, isGiven := a.Names.team.All()[name]; isGiven {
-		_, err := a.change(r.Context(), name, nil)
+	if former, err := a.Names.Set(r.Context(), name, nil); err != nil || len(former) > 0 {
 		return err
 	}
 	if len(a.Names.Directory().HostsOf(name)) > 0 {
 		return httpkit.Fail(http.StatusNotFound, "the name %s comes only from traces: give its hosts another instead", name)
 	}
 	return httpkit.Fail(http.StatusNotFound, "no backend has the name %.80q: `binnacle backends names` lists them", name)
-}
-
-func (a API) claim(r *http.Request) error {
-	return feature.Claim(r.Context(), target.Of(r), func() string { return a.Names.team.All()[r.PathValue("name")].version() })
-}
-
-// change is Store.Set with a record for the audit log.
-func (a API) change(ctx context.Context, name string, hosts []binnacle.BackendID) (map[string][]binnacle.BackendID, error) {
-	former, err := a.Names.Set(ctx, name, hosts)
-	if err != nil {
-		return nil, err
-	}
-	for changed, before := range former {
-		feature.Changed(ctx, "hosts of "+changed, words.And(texts(before)), words.And(texts(a.Names.team.All()[changed].Hosts)))
-	}
-	feature.CallOf(ctx).Unchanged = len(former) == 0
-	return former, nil
 }
 
 func (a API) viewOf(ctx context.Context) view {

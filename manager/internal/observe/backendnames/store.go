@@ -8,7 +8,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net/http"
 	"reflect"
 	"slices"
 	"sync"
@@ -17,9 +16,11 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/etag"
+	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
-	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
+	"github.com/binnacle-project/binnacle/manager/internal/objects"
 )
 
 const (
@@ -60,11 +61,9 @@ type sighting struct {
 // A Store holds the names. It is safe for concurrent use, and a nil one has none. Only the leader can change them.
 type Store struct {
 	state  *state.Store
-	team   *mirror.Map[given]
+	team   *objects.Store[given]
 	traced *mirror.Map[sighting]
 	latest atomic.Pointer[snapshot]
-
-	mu sync.Mutex // orders the changes of team
 }
 
 // A snapshot is a Directory with the values from which it was made.
@@ -78,8 +77,14 @@ type snapshot struct {
 func Open(ctx context.Context, store *state.Store, log *slog.Logger) (s *Store, err error) {
 	log = log.With("component", "backend names")
 	s = &Store{state: store}
-	if s.team, err = mirror.Open[given](ctx, store, teamPrefix, log); err != nil {
-		return nil, fmt.Errorf("read the names of backends: %w", err)
+	s.team, err = objects.Open(ctx, store, objects.Kind[given]{
+		Prefix: teamPrefix, Plural: "names of backends", Limit: maxNames, Version: given.version,
+		Audit: func(ctx context.Context, name string, old, changed given) {
+			feature.Changed(ctx, "hosts of "+name, words.And(texts(old.Hosts)), words.And(texts(changed.Hosts)))
+		},
+	}, log)
+	if err != nil {
+		return nil, err
 	}
 	if s.traced, err = mirror.Open[sighting](ctx, store, tracedPrefix, log); err != nil {
 		return nil, fmt.Errorf("read the traced names of backends: %w", err)
@@ -120,31 +125,28 @@ func (s *Store) NameOf(id binnacle.BackendID) string { return s.Directory().Name
 
 // Set gives a name to some hosts, which are in order, in place of those that it had. Without hosts, it removes the
 // name. A host has one name, so it leaves any other. Set returns the former hosts of each name that has changed.
-func (s *Store) Set(ctx context.Context, name string, hosts []binnacle.BackendID) (former map[string][]binnacle.BackendID, _ error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	all := s.team.All()
-	if _, exists := all[name]; !exists && len(all) >= maxNames {
-		return nil, httpkit.Fail(http.StatusConflict, "%d names are stored, which is the limit: remove one first", maxNames)
-	}
+func (s *Store) Set(ctx context.Context, name string, hosts []binnacle.BackendID) (former map[string][]binnacle.BackendID, err error) {
 	former = map[string][]binnacle.BackendID{}
-	changes := map[string]*given{}
-	change := func(name string, next []binnacle.BackendID) {
-		if slices.Equal(next, all[name].Hosts) {
-			return
-		}
-		former[name] = all[name].Hosts
-		changes[name] = nil
-		if len(next) > 0 {
-			changes[name] = &given{Hosts: next}
-		}
-	}
 	isTaken := func(host binnacle.BackendID) bool { return slices.Contains(hosts, host) }
-	for other, g := range all {
-		if other != name {
-			change(other, slices.DeleteFunc(slices.Clone(g.Hosts), isTaken))
+	err = s.team.Change(ctx, target.Kind+" "+target.Name(ctx, name), name, func(all map[string]given) (map[string]*given, error) {
+		changes := map[string]*given{}
+		change := func(name string, next []binnacle.BackendID) {
+			if slices.Equal(next, all[name].Hosts) {
+				return
+			}
+			former[name] = all[name].Hosts
+			changes[name] = nil
+			if len(next) > 0 {
+				changes[name] = &given{Hosts: next}
+			}
 		}
-	}
-	change(name, hosts)
-	return former, s.team.Write(ctx, changes)
+		for other, g := range all {
+			if other != name {
+				change(other, slices.DeleteFunc(slices.Clone(g.Hosts), isTaken))
+			}
+		}
+		change(name, hosts)
+		return changes, nil
+	})
+	return former, err
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
+	"github.com/binnacle-project/binnacle/manager/access"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/importance"
 )
@@ -45,13 +47,14 @@ func TestFlagsRenamesAndOlderManagers(t *testing.T) {
 	}
 	want(`["vital" "optional" ""]`)
 
-	if err := s.write(t.Context(), record{Group: "billing", Mark: importance.Mark{Route: "/*", Level: api.MarkOptional}}); err != nil {
+	asAdmin := feature.WithCall(t.Context(), &feature.Call{Caller: access.Principal{Role: access.Admin}})
+	if err := s.put(asAdmin, record{Group: "billing", Mark: importance.Mark{Route: "/*", Level: api.MarkOptional}}); err != nil {
 		t.Fatal(err)
 	}
 	d[2] = services.Member{Service: "invoices", Group: "invoices", Former: []binnacle.Group{"billing"}}
 	want(`["vital" "optional" "optional"]`)
 
-	if err := s.write(t.Context(), record{Group: "invoices", Mark: importance.At("/*", "")}); err != nil {
+	if err := s.put(asAdmin, record{Group: "invoices", Mark: importance.At("/*", "")}); err != nil {
 		t.Fatal(err)
 	}
 	want(`["vital" "optional" ""]`)

@@ -2,7 +2,6 @@ package marking
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"net/url"
 	"slices"
@@ -165,7 +164,7 @@ func (a API) set(r *http.Request, body feature.Body[api.MarkSetting]) (api.Mark,
 		return api.Mark{}, err
 	}
 	saved.By, saved.At = feature.Caller(r.Context()).Name, time.Now().UTC()
-	if err := a.change(r.Context(), saved); err != nil {
+	if err := a.Marks.put(r.Context(), saved); err != nil {
 		return api.Mark{}, err
 	}
 	return a.describer(r.Context()).describe(saved), nil
@@ -189,32 +188,5 @@ func (a API) remove(r *http.Request) error {
 		return err
 	}
 	target.Group = found[0].Group
-	return a.change(r.Context(), target)
-}
-
-// change stores or removes a mark for the caller.
-func (a API) change(ctx context.Context, r record) error {
-	d := a.Marks.o.Services()
-	caller := feature.Caller(ctx)
-	mayChange := caller.Operates(r.Group)
-	for _, inherited := range a.Marks.storedAs(r) {
-		mayChange = mayChange && caller.Operates(inherited.Group)
-	}
-	if !mayChange {
-		return httpkit.Fail(http.StatusForbidden, "%s may not change the marks of %s: that needs the role operator for it", caller.Name, d.Describe(r.Group))
-	}
-	var old record
-	err := feature.Claim(ctx, "the mark of "+r.Subject()+" in "+d.Describe(r.Group), func() string { return a.Marks.present()[r.key()].version() })
-	if err == nil {
-		old = a.Marks.present()[r.key()]
-		err = a.Marks.write(ctx, r)
-	}
-	if errors.Is(err, errTooMany) {
-		return httpkit.Fail(http.StatusConflict, "%v", err)
-	}
-	if err != nil {
-		return err
-	}
-	feature.Changed(ctx, "mark", old.String(), r.String())
-	return nil
+	return a.Marks.put(r.Context(), target)
 }

@@ -5,19 +5,18 @@ package marking
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"log/slog"
 	"maps"
 	"net/url"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/etag"
-	"github.com/binnacle-project/binnacle/internal/storage/mirror"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
+	"github.com/binnacle-project/binnacle/manager/internal/objects"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/importance"
 )
@@ -43,9 +42,7 @@ type Options struct {
 type Store struct {
 	o      Options
 	flags  []flagMark
-	stored *mirror.Map[record]
-	// writing is held while the marks are counted and one is stored.
-	writing sync.Mutex
+	stored *objects.Store[record]
 }
 
 // A record is the stored form of a mark.
@@ -82,30 +79,24 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	stored, err := mirror.Open[record](ctx, o.State, prefix, o.Log)
-	if err != nil {
-		return nil, fmt.Errorf("read the marks of endpoints: %w", err)
-	}
-	return &Store{o: o, flags: flags, stored: stored}, nil
+	stored, err := objects.Open(ctx, o.State, objects.Kind[record]{
+		Prefix: prefix, Plural: "marks", Limit: maxMarks, Version: record.version, Name: record.key,
+		Group: func(r *record) *binnacle.Group { return &r.Group }, Services: o.Services,
+		Audit: func(ctx context.Context, _ string, old, changed record) {
+			feature.Changed(ctx, "mark", old.String(), changed.String())
+		},
+	}, o.Log)
+	return &Store{o: o, flags: flags, stored: stored}, err
 }
 
-// present returns the marks by their keys, under the groups that their services have now. A flag outweighs a stored
-// mark, and a group's own mark one from before a rename.
+// present returns the marks by their keys. A flag outweighs a stored mark.
 func (s *Store) present() map[string]record {
-	stored := s.stored.All()
-	all := make(map[string]record, len(stored))
-	if len(stored)+len(s.flags) == 0 {
+	all := s.stored.Present()
+	maps.DeleteFunc(all, func(_ string, r record) bool { return r.Check() != nil })
+	if len(s.flags) == 0 {
 		return all
 	}
 	d := s.o.Services()
-	heirs := d.Heirs()
-	for _, key := range slices.Sorted(maps.Keys(stored)) {
-		r := stored[key]
-		r.Group = heirs.Of(r.Group)
-		if _, isTaken := all[r.key()]; (!isTaken || r.key() == key) && r.Check() == nil {
-			all[r.key()] = r
-		}
-	}
 	for _, f := range s.flags {
 		for _, g := range f.groups(d) {
 			r := record{Group: g, Mark: f.Mark, isFlag: true}
@@ -148,30 +139,11 @@ func (s *Store) sorted() []record {
 	})
 }
 
-// storedAs returns the records that stand for a mark, also under the former groups of its service.
-func (s *Store) storedAs(r record) map[string]record {
-	heirs := s.o.Services().Heirs()
-	same := maps.Clone(s.stored.All())
-	maps.DeleteFunc(same, func(_ string, old record) bool { return heirs.Of(old.Group) != r.Group || old.Key() != r.Key() })
-	return same
-}
-
-var errTooMany = fmt.Errorf("the manager has %d marks, which is its limit; remove one, or use a prefix", maxMarks)
-
-// write stores a mark in place of those that stand for it. One without a level only removes them.
-func (s *Store) write(ctx context.Context, r record) error {
-	s.writing.Lock()
-	defer s.writing.Unlock()
-	changes := map[string]*record{}
-	for key := range s.storedAs(r) {
-		changes[key] = nil
-	}
+// put stores a mark for the caller of ctx. One without a level is removed.
+func (s *Store) put(ctx context.Context, r record) error {
+	stored := &r
 	if r.Level == "" {
-		return s.stored.Write(ctx, changes)
+		stored = nil
 	}
-	if len(changes) == 0 && len(s.stored.All()) >= maxMarks {
-		return errTooMany
-	}
-	changes[r.key()] = &r
-	return s.stored.Write(ctx, changes)
+	return s.stored.Put(ctx, "the mark of "+r.Subject()+" in "+s.o.Services().Describe(r.Group), r.key(), r.Group, stored)
 }

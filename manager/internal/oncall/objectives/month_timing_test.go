@@ -143,8 +143,7 @@ func BenchmarkObjectives(b *testing.B) {
 			if i == 0 {
 				set.Name = api.ServiceObjective
 			}
-			_, err := s.store(ctx, set)
-			s.check(err)
+			s.check(s.settings.Write(ctx, map[string]*setting{keyOf(set.id()): &set}))
 		}
 		gateways := []*stockGateway{newStockGateway("a"), newStockGateway("b"), newStockGateway("c")}
 		var took time.Duration

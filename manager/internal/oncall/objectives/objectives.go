@@ -26,10 +26,10 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
-	"github.com/binnacle-project/binnacle/internal/storage/mirror"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
+	"github.com/binnacle-project/binnacle/manager/internal/objects"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
 	"github.com/binnacle-project/binnacle/manager/internal/self/exposition"
 )
@@ -57,13 +57,11 @@ type Options struct {
 // A Service calculates budgets. It is safe for concurrent use.
 type Service struct {
 	o        Options
-	settings *mirror.Map[setting]
+	settings *objects.Store[setting]
 	ledger   *ledger
 	planned  plannedCache
 	// slowReviewed is used only by Run.
 	slowReviewed time.Time
-	// writing is held while a setting is checked and stored.
-	writing sync.Mutex
 
 	mu      sync.Mutex // guards what follows
 	current []api.Objective
@@ -86,9 +84,9 @@ type node struct {
 // Open reads the objectives that are set in the manager.
 func Open(ctx context.Context, o Options) (*Service, error) {
 	o.Log = o.Log.With("component", "objectives")
-	settings, err := mirror.Open[setting](ctx, o.State, settingsPrefix, o.Log)
+	settings, err := openSettings(ctx, o)
 	if err != nil {
-		return nil, fmt.Errorf("read the objectives that are set in the manager: %w", err)
+		return nil, err
 	}
 	s := &Service{o: o, settings: settings, ledger: newLedger()}
 	o.Metrics.RegisterMetricsWriter(s.writeMetrics)

@@ -14,58 +14,18 @@ import (
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
-// A renamed service counts in a new group. This file gives that group the settings and the traffic of its former
-// ones. Nothing is rewritten, so all returns to the old group if the service does.
-
-// presentSettings returns the stored settings under the groups that their services have now. A group's own
-// setting outweighs an inherited one.
-func (s *Service) presentSettings() map[api.ObjectiveID]setting {
-	stored := s.settings.All()
-	if len(stored) == 0 {
-		return nil
-	}
-	heirs := s.o.Services().Heirs()
-	present := make(map[api.ObjectiveID]setting, len(stored))
-	for _, key := range slices.Sorted(maps.Keys(stored)) {
-		set := stored[key]
-		set.Group = heirs.Of(set.Group)
-		if _, isTaken := present[set.id()]; !isTaken || keyOf(set.id()) == key {
-			present[set.id()] = set
-		}
-	}
-	return present
-}
-
-// storedAs returns the ids under which an objective is stored, also for the former groups of its service.
-func (s *Service) storedAs(id api.ObjectiveID) (ids []api.ObjectiveID) {
-	heirs := s.o.Services().Heirs()
-	for _, set := range s.settings.All() {
-		if heirs.Of(set.Group) == id.Group && set.Name == id.Name {
-			ids = append(ids, set.id())
-		}
-	}
-	return ids
-}
-
-// removalOf returns the changes that delete all settings of an objective.
-func (s *Service) removalOf(id api.ObjectiveID) map[string]*setting {
-	changes := map[string]*setting{}
-	for _, stored := range s.storedAs(id) {
-		changes[keyOf(stored)] = nil
-	}
-	return changes
-}
+// A renamed service counts in a new group. This file gives that group the traffic of its former ones.
 
 // namer returns a function that names the service of an objective, and the environments that the objective lacks.
 // Those are the ones without such an objective to which its gateways have gone, or may have gone since they fell silent.
 func (s *Service) namer() func(api.ObjectiveID, api.ObjectiveState) (service, lacks string) {
 	d := s.o.Services()
-	settings := s.presentSettings()
+	settings := s.settings.Present()
 	return func(id api.ObjectiveID, state api.ObjectiveState) (service, lacks string) {
 		var lacking services.Directory
 		for _, own := range d.Of(id.Group) {
 			for _, other := range d {
-				_, isCovered := settings[api.ObjectiveID{Group: other.Group, Name: id.Name}]
+				_, isCovered := settings[keyOf(api.ObjectiveID{Group: other.Group, Name: id.Name})]
 				isSibling := own.Environment == "" && other.Service == own.Service && other.Group != own.Group
 				mayBeHeir := state == api.ObjectiveUnreported || slices.Contains(own.PartedInto, other.Environment)
 				if isSibling && mayBeHeir && !isCovered && !other.IsGone && !other.IsRenamed {

@@ -3,7 +3,6 @@ package objectives
 import (
 	"cmp"
 	"context"
-	"errors"
 	"net/http"
 	"slices"
 	"strconv"
@@ -16,7 +15,6 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
-	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 )
@@ -130,35 +128,12 @@ func (a API) tryObjective(r *http.Request) (trial api.ObjectiveTrial, err error)
 			return trial, err
 		}
 		trial, err := a.Objectives.try(ctx, set, zone)
-		trial.Notices, trial.Version = notices, a.Objectives.versionOf(set.id())
+		trial.Notices, trial.Version = notices, a.Objectives.settings.Version(keyOf(set.id()))
 		if old, isSet := a.Objectives.settingOf(set.id()); isSet && old != set {
 			trial.Replaces = old.String()
 		}
 		return trial, err
 	})
-}
-
-// mayChange also wants the right for the former groups from which the objective is inherited.
-func (a API) mayChange(p access.Principal, id api.ObjectiveID) error {
-	for _, stored := range append(a.Objectives.storedAs(id), id) {
-		if !p.Operates(stored.Group) {
-			return httpkit.Fail(http.StatusForbidden, "%s may not change the objectives of %s: that needs the role operator for it",
-				p.Name, a.Objectives.describe(stored.Group))
-		}
-	}
-	return nil
-}
-
-// versionOf returns "" for an objective that is not set in the manager.
-func (s *Service) versionOf(id api.ObjectiveID) string {
-	if set, isSet := s.settingOf(id); isSet {
-		return set.version()
-	}
-	return ""
-}
-
-func (s *Service) claim(ctx context.Context, id api.ObjectiveID) error {
-	return feature.Claim(ctx, "objective "+id.Name+" of "+s.describe(id.Group), func() string { return s.versionOf(id) })
 }
 
 func (a API) setObjective(r *http.Request, body feature.Body[api.ObjectiveSetting]) (api.Objective, error) {
@@ -173,9 +148,6 @@ func (a API) setObjective(r *http.Request, body feature.Body[api.ObjectiveSettin
 	}
 	return feature.Search(r, func(ctx context.Context) (api.Objective, error) {
 		set, _, err := a.settingFor(ctx, req, choice)
-		if err == nil {
-			err = a.mayChange(feature.Caller(ctx), set.id())
-		}
 		if err != nil {
 			return api.Objective{}, err
 		}
@@ -184,20 +156,12 @@ func (a API) setObjective(r *http.Request, body feature.Body[api.ObjectiveSettin
 		if err == nil {
 			err = s.addOutagesTo(ctx, list)
 		}
-		if err != nil {
-			return api.Objective{}, err
-		}
-		if err := s.claim(ctx, set.id()); err != nil {
-			return api.Objective{}, err
-		}
-		before, err := s.store(ctx, set)
-		if errors.Is(err, errTooMany) {
-			err = httpkit.Fail(http.StatusConflict, "%v", err)
+		if err == nil {
+			err = s.put(ctx, set.id(), &set)
 		}
 		if err != nil {
 			return api.Objective{}, err
 		}
-		feature.Changed(ctx, "objective", before, set.String())
 		list[0].Service = s.o.Services().NameOf(set.Group)
 		return list[0], nil
 	})
@@ -206,27 +170,15 @@ func (a API) setObjective(r *http.Request, body feature.Body[api.ObjectiveSettin
 func (a API) deleteObjective(r *http.Request) error {
 	s := a.Objectives
 	var known []api.ObjectiveID
-	all := s.presentSettings()
-	for id := range all {
-		known = append(known, id)
+	for _, set := range s.settings.Present() {
+		known = append(known, set.id())
 	}
 	id, err := find(r, known)
 	if err != nil {
 		return err
 	}
-	set, isSet := all[id]
-	if !isSet {
+	if !slices.Contains(known, id) {
 		return httpkit.Fail(http.StatusNotFound, "no such objective %.100q is set in the manager; `binnacle objectives` lists all, and those of nodes are in their configuration", id.Name)
 	}
-	if err := a.mayChange(feature.Caller(r.Context()), id); err != nil {
-		return err
-	}
-	if err := s.claim(r.Context(), id); err != nil {
-		return err
-	}
-	if err := s.settings.Write(r.Context(), s.removalOf(id)); err != nil {
-		return err
-	}
-	feature.Changed(r.Context(), "objective", set.String(), "")
-	return nil
+	return s.put(r.Context(), id, nil)
 }

@@ -18,6 +18,8 @@ import (
 	"github.com/binnacle-project/binnacle/internal/etag"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
+	"github.com/binnacle-project/binnacle/manager/internal/objects"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/verdicts"
 )
 
@@ -33,8 +35,6 @@ const (
 	defaultWindow = 30 * day
 )
 
-var errTooMany = fmt.Errorf("the manager has %d objectives, which is its limit; delete one first", maxSettings)
-
 // A setting is the stored form of an objective. Its fields mean what those of api.ObjectiveSetting do.
 type setting struct {
 	Group   binnacle.Group `json:"group"`
@@ -48,12 +48,27 @@ type setting struct {
 
 func (set setting) id() api.ObjectiveID { return api.ObjectiveID{Group: set.Group, Name: set.Name} }
 
+// version is "" for a setting that counts as absent.
 func (set setting) version() string {
+	if set.check() != nil {
+		return ""
+	}
 	return etag.Of(set.Target, set.Latency, set.Window, set.WithoutPlanned)
 }
 
 func keyOf(id api.ObjectiveID) string {
 	return url.PathEscape(string(id.Group)) + "/" + url.PathEscape(id.Name)
+}
+
+func openSettings(ctx context.Context, o Options) (*objects.Store[setting], error) {
+	return objects.Open(ctx, o.State, objects.Kind[setting]{
+		Prefix: settingsPrefix, Plural: "objectives", Limit: maxSettings, Version: setting.version,
+		Name:  func(set setting) string { return keyOf(set.id()) },
+		Group: func(set *setting) *binnacle.Group { return &set.Group }, Services: o.Services,
+		Audit: func(ctx context.Context, _ string, old, changed setting) {
+			feature.Changed(ctx, "objective", old.String(), changed.String())
+		},
+	}, o.Log)
 }
 
 func durationOf(seconds float64) time.Duration {
@@ -80,8 +95,11 @@ func subjectsOf(all []setting) []verdicts.Subject {
 	return subjects
 }
 
-// String returns the terms for people.
+// String returns the terms for people, or "" for the zero value.
 func (set setting) String() string {
+	if set == (setting{}) {
+		return ""
+	}
 	terms := set.terms()
 	text := fmt.Sprintf("%v %%", set.Target)
 	if terms.Latency > 0 {
@@ -142,7 +160,7 @@ func checkLatency(seconds float64) error {
 
 // settingOf returns the setting of an objective. One that a newer version has stored with other terms counts as absent.
 func (s *Service) settingOf(id api.ObjectiveID) (setting, bool) {
-	set, isSet := s.presentSettings()[id]
+	set, isSet := s.settings.Present()[keyOf(id)]
 	return set, isSet && set.check() == nil
 }
 
@@ -158,7 +176,7 @@ func (s *Service) settingsBeside(declared []consumers.Objective) (all []setting)
 	for _, d := range declared {
 		isDeclared[d.ID] = true
 	}
-	for _, set := range s.presentSettings() {
+	for _, set := range s.settings.Present() {
 		if !isDeclared[set.id()] && set.check() == nil {
 			all = append(all, set)
 		}
@@ -184,17 +202,7 @@ func (s *Service) isDeclared(id api.ObjectiveID) (bool, error) {
 	return slices.ContainsFunc(declared, func(d consumers.Objective) bool { return d.ID == id }), err
 }
 
-// store stores a setting that is checked, and returns the terms that it replaces, or "".
-func (s *Service) store(ctx context.Context, set setting) (before string, _ error) {
-	s.writing.Lock()
-	defer s.writing.Unlock()
-	old, isSet := s.presentSettings()[set.id()]
-	if isSet {
-		before = old.String()
-	} else if len(s.settings.All()) >= maxSettings {
-		return "", errTooMany
-	}
-	changes := s.removalOf(set.id())
-	changes[keyOf(set.id())] = &set
-	return before, s.settings.Write(ctx, changes)
+// put stores a setting that is checked for the caller of ctx, or removes it if it is nil.
+func (s *Service) put(ctx context.Context, id api.ObjectiveID, set *setting) error {
+	return s.settings.Put(ctx, "objective "+id.Name+" of "+s.describe(id.Group), keyOf(id), id.Group, set)
 }

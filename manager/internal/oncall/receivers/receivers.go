@@ -26,6 +26,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
+	"github.com/binnacle-project/binnacle/manager/internal/objects"
 )
 
 const (
@@ -56,23 +57,27 @@ type Options struct {
 // Errors about a request are of type *api.Problem.
 type Store struct {
 	o         Options
-	receivers *mirror.Map[notify.Stored]
+	receivers *objects.Store[notify.Stored]
 	settings  *mirror.Map[settings]
 
-	mu sync.Mutex // orders changes, and the calls of Notifier.SetStored
+	mu sync.Mutex // orders the changes of settings, and the calls of Notifier.SetStored
 }
 
 // Open reads the control state, and gives the receivers to the notifier.
 func Open(ctx context.Context, o Options) (s *Store, err error) {
 	o.Log = o.Log.With("component", "alerts")
 	s = &Store{o: o}
-	if s.receivers, err = mirror.Open[notify.Stored](ctx, o.State, receiversPrefix, o.Log); err != nil {
-		return nil, fmt.Errorf("read the stored receivers: %w", err)
+	s.receivers, err = objects.Open(ctx, o.State, objects.Kind[notify.Stored]{
+		Prefix: receiversPrefix, Plural: "stored receivers", Limit: maxReceivers, Version: versionOf, Audit: s.record,
+		Name: nameOf, Key: func(r notify.Stored) string { return r.ID }, Remains: s.afterRemoval,
+	}, o.Log)
+	if err != nil {
+		return nil, err
 	}
 	if s.settings, err = mirror.Open[settings](ctx, o.State, settingsPrefix, o.Log); err != nil {
 		return nil, fmt.Errorf("read the stored settings of alerts: %w", err)
 	}
-	if n := len(s.present()); o.Flags.Only && n > 0 {
+	if n := len(s.receivers.Present()); o.Flags.Only && n > 0 {
 		o.Log.Warn("stored receivers get no alerts, because "+onlyFlag+" is set", "receivers", n)
 	}
 	s.applyLocked()
@@ -97,10 +102,14 @@ func (s *Store) run(ctx context.Context) error {
 			s.sweep(ctx, now)
 			continue
 		}
-		s.mu.Lock()
-		s.applyLocked()
-		s.mu.Unlock()
+		s.apply()
 	}
+}
+
+func (s *Store) apply() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.applyLocked()
 }
 
 func (s *Store) applyLocked() {
@@ -136,18 +145,17 @@ func (s *Store) sorted() []notify.Stored {
 	})
 }
 
-// present returns those that are not removed.
-func (s *Store) present() []notify.Stored {
-	return slices.DeleteFunc(s.sorted(), func(r notify.Stored) bool { return !r.Removed.IsZero() })
+// nameOf returns "" for a removed receiver.
+func nameOf(r notify.Stored) string {
+	if !r.Removed.IsZero() {
+		return ""
+	}
+	return r.Settings.Name
 }
 
 func (s *Store) named(name string) (notify.Stored, bool) {
-	for _, r := range s.present() {
-		if r.Settings.Name == name {
-			return r, true
-		}
-	}
-	return notify.Stored{}, false
+	r, isStored := s.receivers.Present()[name]
+	return r, isStored
 }
 
 // toChange returns the stored receiver with a name.
@@ -213,7 +221,7 @@ func (s *Store) check(ctx context.Context, r api.ReceiverSettings) error {
 	if err := notify.Check(r); err != nil {
 		return httpkit.Fail(http.StatusBadRequest, "%v", err)
 	}
-	for _, other := range s.present() {
+	for _, other := range s.receivers.Present() {
 		if other.Settings.Name != r.Name && notify.Destination(other.Settings) == notify.Destination(r) {
 			return httpkit.Fail(http.StatusConflict, "the receiver %s sends there already: change its filters instead", other.Settings.Name)
 		}
@@ -244,88 +252,75 @@ func newStored(r api.ReceiverSettings, now time.Time) notify.Stored {
 	return notify.Stored{ID: strings.ToLower(rand.Text()[:idLength]), Settings: r, Added: now, WeeklySince: now}
 }
 
+// edit stores what a function makes of the receiver with a name, and gives all to the notifier. A zero result removes it.
+func (s *Store) edit(ctx context.Context, name string, next func() (notify.Stored, error)) (r notify.Stored, err error) {
+	defer s.apply()
+	err = s.receivers.Change(ctx, target.Kind+" "+target.Name(ctx, name), name, func(map[string]notify.Stored) (map[string]*notify.Stored, error) {
+		if r, err = next(); r.ID == "" {
+			return map[string]*notify.Stored{name: nil}, err
+		}
+		return map[string]*notify.Stored{r.Settings.Name: &r}, err
+	})
+	return r, err
+}
+
 // add stores a new receiver.
-func (s *Store) add(ctx context.Context, r api.ReceiverSettings) (added notify.Stored, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if err := s.checkWritable(); err != nil {
-		return added, err
-	}
-	if len(s.present()) >= maxReceivers {
-		return added, httpkit.Fail(http.StatusConflict, "%d receivers are stored, which is the limit: remove one first", maxReceivers)
-	}
-	if r, err = s.withName(notify.Tidy(r)); err != nil {
-		return added, err
-	}
-	if err := s.check(ctx, r); err != nil {
-		return added, err
-	}
-	added = newStored(r, time.Now().UTC())
-	return added, s.writeLocked(ctx, map[string]*notify.Stored{added.ID: &added})
+func (s *Store) add(ctx context.Context, r api.ReceiverSettings) (notify.Stored, error) {
+	return s.edit(ctx, r.Name, func() (none notify.Stored, err error) {
+		if err := s.checkWritable(); err != nil {
+			return none, err
+		}
+		if r, err = s.withName(notify.Tidy(r)); err != nil {
+			return none, err
+		}
+		return newStored(r, time.Now().UTC()), s.check(ctx, r)
+	})
 }
 
 // change replaces the settings of a receiver. With another destination, that is a removal and an addition.
-func (s *Store) change(ctx context.Context, name string, r api.ReceiverSettings) (old, changed notify.Stored, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if err := s.checkWritable(); err != nil {
-		return old, changed, err
-	}
-	if old, err = s.toChange(name); err != nil {
-		return old, changed, err
-	}
-	if r.Name != "" && r.Name != name {
-		return old, changed, httpkit.Fail(http.StatusBadRequest, "name: it cannot be changed: remove the receiver, and add it again")
-	}
-	if r, err = withSecrets(notify.Tidy(r), old.Settings); err != nil {
-		return old, changed, err
-	}
-	if err := s.check(ctx, r); err != nil {
-		return old, changed, err
-	}
-	now := time.Now().UTC()
-	changes := map[string]*notify.Stored{}
-	changed = old
-	changed.Settings = r
-	if r.Weekly != old.Settings.Weekly {
-		changed.WeeklySince = now
-	}
-	if notify.Destination(r) != notify.Destination(old.Settings) {
-		changed = newStored(r, now)
-		changes[old.ID] = afterRemoval(old, now)
-	}
-	changes[changed.ID] = &changed
-	return old, changed, s.writeLocked(ctx, changes)
+func (s *Store) change(ctx context.Context, name string, r api.ReceiverSettings) (notify.Stored, error) {
+	return s.edit(ctx, name, func() (stored notify.Stored, err error) {
+		if err := s.checkWritable(); err != nil {
+			return stored, err
+		}
+		if stored, err = s.toChange(name); err != nil {
+			return stored, err
+		}
+		if r.Name != "" && r.Name != name {
+			return stored, httpkit.Fail(http.StatusBadRequest, "name: it cannot be changed: remove the receiver, and add it again")
+		}
+		if r, err = withSecrets(notify.Tidy(r), stored.Settings); err != nil {
+			return stored, err
+		}
+		if err := s.check(ctx, r); err != nil {
+			return stored, err
+		}
+		now := time.Now().UTC()
+		if notify.Destination(r) != notify.Destination(stored.Settings) {
+			return newStored(r, now), nil
+		}
+		if r.Weekly != stored.Settings.Weekly {
+			stored.WeeklySince = now
+		}
+		stored.Settings = r
+		return stored, nil
+	})
 }
 
 // remove takes a receiver away. It also works while nothing can be saved, since its secret may have leaked.
-func (s *Store) remove(ctx context.Context, name string) (notify.Stored, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	old, err := s.toChange(name)
-	if err != nil {
-		return old, err
-	}
-	rest := afterRemoval(old, time.Now().UTC())
-	if s.o.Flags.Only {
-		rest = nil
-	}
-	return old, s.writeLocked(ctx, map[string]*notify.Stored{old.ID: rest})
+func (s *Store) remove(ctx context.Context, name string) error {
+	_, err := s.edit(ctx, name, func() (none notify.Stored, err error) {
+		_, err = s.toChange(name)
+		return none, err
+	})
+	return err
 }
 
 // afterRemoval returns what stays of a removed receiver, or nil.
-func afterRemoval(r notify.Stored, now time.Time) *notify.Stored {
-	if !r.OutlastsRemoval() {
+func (s *Store) afterRemoval(r notify.Stored) *notify.Stored {
+	if !r.OutlastsRemoval() || s.o.Flags.Only {
 		return nil
 	}
-	r.Removed = now
+	r.Removed = time.Now().UTC()
 	return &r
-}
-
-func (s *Store) writeLocked(ctx context.Context, changes map[string]*notify.Stored) error {
-	if err := s.receivers.Write(ctx, changes); err != nil {
-		return err
-	}
-	s.applyLocked()
-	return nil
 }

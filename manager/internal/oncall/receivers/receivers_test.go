@@ -79,7 +79,7 @@ func TestNames(t *testing.T) {
 		if got, want := l.names(), []string{"slack-1", "slack", "slack.2"}; !slices.Equal(got, want) {
 			t.Errorf("got %q; want %q", got, want)
 		}
-		_, err := l.remove(t.Context(), "slack-1")
+		err := l.remove(t.Context(), "slack-1")
 		wantError(t, err, "comes from --alert-webhook")
 	})
 }
@@ -114,15 +114,14 @@ func TestAnotherServerNeedsTheSecretAgain(t *testing.T) {
 				wantError(t, err, "")
 				edited := withoutSecrets(added.Settings)
 				c.change(edited)
-				old, changed, err := l.change(t.Context(), edited.Name, *edited)
+				changed, err := l.change(t.Context(), edited.Name, *edited)
 				if c.isRefused {
 					wantError(t, err, "again")
 					return
 				}
 				wantError(t, err, "")
-				l.record(t.Context(), old, changed)
-				if got := strings.Join(l.events, " "); got != c.event || (changed.ID != old.ID) != c.isAnotherPlace {
-					t.Errorf("got the events %q and the IDs %s and %s; want %q, and another ID: %v", got, old.ID, changed.ID, c.event, c.isAnotherPlace)
+				if got := strings.Join(l.events, " "); got != c.event || (changed.ID != added.ID) != c.isAnotherPlace {
+					t.Errorf("got the events %q and the IDs %s and %s; want %q, and another ID: %v", got, added.ID, changed.ID, c.event, c.isAnotherPlace)
 				}
 				time.Sleep(3 * sweepEvery)
 				if all := l.receivers.All(); len(all) != 1 || len(l.names()) != 2 {

@@ -21,9 +21,8 @@ func withoutSecrets(r api.ReceiverSettings) *api.ReceiverSettings {
 }
 
 // record notes a change. old is zero for an addition, and changed for a removal.
-func (s *Store) record(ctx context.Context, old, changed notify.Stored) {
+func (s *Store) record(ctx context.Context, name string, old, changed notify.Stored) {
 	a, b := old.Settings, changed.Settings
-	name := cmp.Or(a.Name, b.Name)
 	feature.Changed(ctx, "receiver", a.Name, b.Name)
 	for what, sides := range map[string][2]string{
 		"format":       {a.Format, b.Format},

@@ -78,16 +78,6 @@ func (s *Store) listReceivers(*http.Request) (list []api.Receiver, _ error) {
 // versionOf covers the secrets too. The ID is random and is never shown, so no guess at one can be checked.
 func versionOf(r notify.Stored) string { return etag.Of(r.ID, r.Settings) }
 
-// claim claims the receiver {name}.
-func (s *Store) claim(r *http.Request) error {
-	return feature.Claim(r.Context(), target.Of(r), func() string {
-		if stored, isStored := s.named(r.PathValue("name")); isStored {
-			return versionOf(stored)
-		}
-		return ""
-	})
-}
-
 // shown returns a receiver that has just been saved.
 func (s *Store) shown(r notify.Stored) api.Receiver {
 	shown := api.Receiver{Settings: withoutSecrets(r.Settings), Version: versionOf(r)}
@@ -108,7 +98,6 @@ func (s *Store) addReceiver(r *http.Request, body feature.Body[api.ReceiverSetti
 	if err != nil {
 		return api.Receiver{}, err
 	}
-	s.record(r.Context(), notify.Stored{}, added)
 	return s.shown(added), nil
 }
 
@@ -117,26 +106,15 @@ func (s *Store) changeReceiver(r *http.Request, body feature.Body[api.ReceiverSe
 	if err != nil {
 		return api.Receiver{}, err
 	}
-	if err := s.claim(r); err != nil {
-		return api.Receiver{}, err
-	}
-	old, changed, err := s.change(r.Context(), r.PathValue("name"), settings)
+	changed, err := s.change(r.Context(), r.PathValue("name"), settings)
 	if err != nil {
 		return api.Receiver{}, err
 	}
-	s.record(r.Context(), old, changed)
 	return s.shown(changed), nil
 }
 
 func (s *Store) removeReceiver(r *http.Request) error {
-	if err := s.claim(r); err != nil {
-		return err
-	}
-	old, err := s.remove(r.Context(), r.PathValue("name"))
-	if err == nil {
-		s.record(r.Context(), old, notify.Stored{})
-	}
-	return err
+	return s.remove(r.Context(), r.PathValue("name"))
 }
 
 func (s *Store) testReceiver(r *http.Request, body feature.Body[api.ReceiverSettings]) (outcome api.AlertReceiver, _ error) {
