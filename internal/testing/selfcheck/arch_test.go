@@ -124,10 +124,8 @@ func TestImportsRunOneWay(t *testing.T) {
 		if _, layer := folderOf(pkg, layers); layer < 0 {
 			t.Errorf("%s is in no layer: name its folder in internal/testing/selfcheck/arch_test.go and docs/architecture.md", pkg)
 		}
-		isUnplaced := func(folder string, _ int) bool {
-			return folder == "manager" && len(p.GoFiles) > 0 && len(p.Imports) > 0
-		}
-		if pkg != module+"/manager" && isUnplaced(folderOf(pkg, managerLayers)) {
+		// The folders that only describe a subject import nothing.
+		if folder, _ := folderOf(pkg, managerLayers); folder == "manager" && pkg != module+"/manager" && len(p.Imports) > 0 {
 			t.Errorf("%s is in no layer of the manager: name its folder in managerLayers and docs/architecture.md", pkg)
 		}
 		for _, imp := range p.Imports {
