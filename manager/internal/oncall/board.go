@@ -106,7 +106,8 @@ func (s *Service) gather() notifications.Facts {
 func (s *Service) crashLoopsOf(alerts []api.Alert) map[binnacle.Group]api.Incident {
 	alerted := map[binnacle.Group]time.Time{}
 	for _, a := range alerts {
-		if g := binnacle.Group(a.Labels[binnacle.LabelGroup]); deploys.IsOfCrashLoop(a) {
+		if deploys.IsOfCrashLoop(a) {
+			g := binnacle.Group(a.Labels[binnacle.LabelGroup])
 			alerted[g] = timerange.Earlier(cmp.Or(alerted[g], a.Since), a.Since)
 		}
 	}
