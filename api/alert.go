@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"github.com/binnacle-project/binnacle"
 )
 
 // Alerts is the answer of GET /v1/alerts.
@@ -13,8 +15,10 @@ type Alerts struct {
 	// Firing lists the alerts that fire now, the most severe first.
 	Firing    []Alert         `json:"firing"`
 	Receivers []AlertReceiver `json:"receivers"`
-	// Silent says that a restored manager sends nothing to the receivers yet.
+	// Silent says that a restored manager sends only the alerts of the groups that have reported to it.
 	Silent bool `json:"silent,omitempty"`
+	// Heard has those groups.
+	Heard []binnacle.Group `json:"heard,omitempty"`
 	// Notices name the services, environments and groups of the query that are unknown, or that cannot be told from others.
 	Notices []QueryNotice `json:"notices,omitempty"`
 }
@@ -75,6 +79,8 @@ type AlertReceiver struct {
 	Waiting int `json:"waiting"`
 	// Unreached counts the critical ones among them that no receiver has taken for two minutes. They stop the heartbeat.
 	Unreached int `json:"unreached,omitempty"`
+	// Spared counts those of Unreached whose environment each pager leaves out. They page nobody, and stop no heartbeat.
+	Spared int `json:"spared,omitempty"`
 	// LastDelivery is when its present address last accepted a message or a test. If Error is empty too, no call was made.
 	LastDelivery time.Time `json:"last_delivery,omitzero"`
 	// Error says why the last attempt failed. It is empty after a success.

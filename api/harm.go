@@ -41,7 +41,7 @@ func (k HarmKind) IsKnown() bool { return slices.Contains(harmKinds, k) }
 // noun returns what a request of a kind is called. The empty kind stands for any.
 func (k HarmKind) noun() string {
 	nouns := map[HarmKind]string{
-		"": "affected request", HarmClientError: "client error", HarmEmpty: "empty response", HarmIncomplete: "incomplete response",
+		"": "affected request", HarmClientError: "refused request", HarmEmpty: "empty response", HarmIncomplete: "incomplete response",
 	}
 	return cmp.Or(nouns[k], string(k)+" request")
 }
@@ -156,7 +156,7 @@ func (e IncidentEpisode) HarmedRequests() string {
 func (i *Incident) Harm() string {
 	counts := i.affected()
 	if i.ReportedUsers > 0 {
-		counts = append(counts, "at least "+words.Count(i.ReportedUsers, "reported user"))
+		counts = append(counts, "at least "+words.Count(i.ReportedUsers, "user"))
 	}
 	if i.ConsumerCount > 0 {
 		counts = append(counts, words.Count(i.ConsumerCount, "consumer"))

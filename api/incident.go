@@ -137,6 +137,8 @@ type Incident struct {
 	DisplayNames []string `json:"display_names,omitempty"`
 	// Card is what every view shows beside Title. It is set in responses, and is not stored.
 	Card IncidentCard `json:"card,omitzero"`
+	// Brief is what its messages say. It is set in responses, and is not stored.
+	Brief Brief `json:"brief,omitzero"`
 }
 
 // IncidentDeclaration says that somebody has declared the level of an incident usual.
@@ -187,6 +189,7 @@ type IncidentEpisode struct {
 	Title string `json:"title,omitempty"`
 
 	BackendDeploy uint64 `json:"backend_deploy,omitempty"`
+	Brief         Brief  `json:"brief,omitzero"`
 }
 
 // Sentence writes Summary and Change as one text; moment writes times.
@@ -230,7 +233,7 @@ func (i *Incident) WhyCritical() string {
 	if i.CriticalBecause == "" {
 		return ""
 	}
-	return "It is critical because " + i.CriticalBecause + "."
+	return "Critical, because " + i.CriticalBecause + "."
 }
 
 // Incidents calls GET /v1/incidents. It lists the incidents that overlap the time range,

@@ -1,5 +1,7 @@
 package api
 
+import "time"
+
 // IncidentState says whether an incident lasts, and how it has ended.
 type IncidentState string
 
@@ -18,11 +20,14 @@ type IncidentCard struct {
 	Worst Severity `json:"worst"`
 	// Earlier is a sentence about a critical episode that is over, if only lesser ones last.
 	Earlier string `json:"earlier,omitempty"`
+	// Start is the one that people are shown. It is later than Since if the incident names a change within the export
+	// interval in which it began.
+	Start time.Time `json:"start,omitzero"`
 	// Times is the certainty of its start, its end and its duration. Those of the traffic are known only to an export interval.
 	Times Certainty `json:"times,omitempty"`
 	// Cause is that of the incident, after the nodes or the revision to which it is confined.
 	Cause string `json:"cause,omitempty"`
-	// Findings has the further sentences of Summary: about the origin, other episodes, and what to do.
+	// Findings has the further sentences of Summary: about the root cause, other episodes, and what to do.
 	Findings []Phrase `json:"findings,omitempty"`
 	// Harm is that of all its episodes.
 	Harm IncidentHarm `json:"harm,omitzero"`

@@ -81,7 +81,7 @@ func (o IncidentOrigin) EndsAtGateway() bool { return o.Doubt != "" && o.Service
 func OriginSentence(origins []IncidentOrigin) string {
 	var sentences []string
 	for _, o := range origins {
-		first, further := "The errors begin", "Errors also begin"
+		first, further := "Root cause", "Another root cause"
 		switch {
 		case o.EndsAtGateway():
 			continue
@@ -91,8 +91,6 @@ func OriginSentence(origins []IncidentOrigin) string {
 			first, further = "The traces end", "Traces also end"
 		case o.Waits != "":
 			first, further = "The traces show that", "Traces also show that"
-		case o.Delay > 0:
-			first, further = "The delay begins", "Delay also begins"
 		}
 		if len(sentences) > 0 {
 			first = further
@@ -148,6 +146,7 @@ func (o IncidentOrigin) clause() string {
 		text += ", or in its network"
 	}
 	switch delay := time.Duration(o.Delay * float64(time.Second)); {
+	case o.Error == "an error": // Its class is not known.
 	case o.Error != "":
 		text += ": " + o.Error
 	case delay >= time.Second:
@@ -164,13 +163,11 @@ func (o IncidentOrigin) clause() string {
 	return text + o.support()
 }
 
-// support says how many traces show an origin. It has no number, which would be taken for the size of the harm.
+// support says how many traces show an origin, unless all do. It has no number, which would be taken for the size of the harm.
 func (o IncidentOrigin) support() string {
 	switch {
-	case o.Doubt == OriginDisputed: // The sentence says "some" already.
+	case o.Doubt == OriginDisputed, o.Traces >= o.Examined: // The sentence of a dispute says "some" already.
 		return ""
-	case o.Traces >= o.Examined:
-		return " (in all traces)"
 	case 2*o.Traces > o.Examined:
 		return " (in most traces)"
 	}

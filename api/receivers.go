@@ -51,10 +51,12 @@ type Receiver struct {
 	Version string `json:"version,omitempty"`
 }
 
-// AlertSettings are the heartbeat and the address for links.
+// AlertSettings are the heartbeat, the address for links, and the time zone of messages.
 type AlertSettings struct {
 	// PageURL is where browsers reach the web UI. Messages link to it.
 	PageURL string `json:"page_url,omitempty"`
+	// TimeZone is that of the times in messages, such as Europe/Berlin. Empty means UTC.
+	TimeZone string `json:"time_zone,omitempty"`
 	// HeartbeatHost is the host of the watchdog's URL, whose rest is a secret.
 	HeartbeatHost string `json:"heartbeat_host,omitempty"`
 	// LastHeartbeat is when the watchdog last accepted one. HeartbeatError says why the last call failed.
@@ -67,7 +69,7 @@ type AlertSettings struct {
 	HeartbeatFlag string `json:"heartbeat_flag,omitempty"`
 	// ReadOnly says why neither these settings nor receivers can be saved. It is empty if they can.
 	ReadOnly string `json:"read_only,omitempty"`
-	// Silent says why a restored manager sends no alerts and no heartbeats, as the rest of a sentence that begins with
+	// Silent says why a restored manager holds back alerts and heartbeats, as the rest of a sentence that begins with
 	// "This manager". It is empty if it does send them.
 	Silent string `json:"silent,omitempty"`
 	// Version changes with what is stored. Send it as If-Match.
@@ -77,7 +79,8 @@ type AlertSettings struct {
 // AlertSettingsChange is the body of PATCH /v1/alert-settings. A field that is missing keeps its setting, and an
 // empty one removes it.
 type AlertSettingsChange struct {
-	PageURL *string `json:"page_url,omitempty"`
+	PageURL  *string `json:"page_url,omitempty"`
+	TimeZone *string `json:"time_zone,omitempty"`
 	// HeartbeatURL is called each minute while the manager can alert. No response has it.
 	HeartbeatURL *string `json:"heartbeat_url,omitempty"`
 	// HeartbeatToken is a bearer token for that URL, and is only taken together with it.

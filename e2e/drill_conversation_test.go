@@ -108,7 +108,7 @@ func TestDrillConversation(t *testing.T) {
 	var events []string
 	for i, e := range pager.Events() {
 		events = append(events, fmt.Sprint(e.Action, " ", strings.HasSuffix(e.DedupKey, id)))
-		if state := []string{"*WARNING*", "*CRITICAL*", "*RESOLVED*"}[i]; !strings.HasPrefix(chat[i], state) || !strings.Contains(chat[i], "/incidents/"+id) {
+		if state := []string{"*WARNING*", "*CRITICAL*", "*RESOLVED*"}[i]; !strings.Contains(chat[i], state) || !strings.Contains(chat[i], "/incidents/"+id) {
 			t.Errorf("message %d: got %q; want %s and a link to %s", i+1, chat[i], state, id)
 		}
 	}

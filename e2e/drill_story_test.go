@@ -28,13 +28,13 @@ func TestDrillStory(t *testing.T) {
 
 	rest := demo.out.String()
 	// The all-clear can come before or after the message about the rollout.
-	if !regexp.MustCompile(`(?s)(RESOLVED|RECOVERED)[^\n]*GET /account.*That was the story`).MatchString(rest) {
+	if !regexp.MustCompile(`(?s)(RESOLVED|RECOVERED)[^\n]*again, after.*That was the story`).MatchString(rest) {
 		t.Error("the story has ended without the all-clear of its fault")
 	}
 	for _, want := range []string{
-		`CRITICAL default: All requests to .*GET /account`, `http://\S+/incidents/1`, `begin in payments, at its call to Redis`,
+		`CRITICAL default: .* requests to .* fail`, `http://\S+/incidents/1`, `oot cause in payments, at its call to Redis`,
 		`Version 2.4.0 of backend payments was deployed`, `customers that it has hit: acme`, `waiting +for the overview`, `Caught: .*\n.*GET /search`,
-		`A rollout of default failed, because its gate found`, `That was the story`,
+		`A rollout of default failed\n.*its gate found`, `That was the story`,
 	} {
 		at := regexp.MustCompile(want).FindStringIndex(rest)
 		if at == nil {

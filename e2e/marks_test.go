@@ -47,7 +47,7 @@ func TestAMarkLowersAnOutageUntilItSpreads(t *testing.T) {
 	phone.wait("the trial has the incident", shows("mark-trial", "critical to warning")+" && "+holds("mark-backend", offers))
 	phone.wait("the dialog fits", `(d => d.scrollWidth <= d.clientWidth)(document.querySelector('dialog[open]'))`)
 	phone.click("confirm")
-	phone.wait("the incident says what the mark has done", `document.body.textContent.includes('That was lowered to a warning, because backend')`)
+	phone.wait("the incident says what the mark has done", `document.body.textContent.includes('Lowered from critical to a warning, because backend')`)
 	l.awaitSeverity(api.Warning)
 	if out := l.must("marks", "optional", "GET", "/home", "--backend", "offers", "--dry-run"); !strings.Contains(out, "changed none of 1 incident") {
 		t.Errorf("got the trial %q; want that the name changes no more than its host", out)

@@ -44,7 +44,7 @@ func failAtRedis(c *cluster) http.HandlerFunc {
 // TestOrigin follows the spans of a backend to a chat, to the lists of backends, and to readers with different rights.
 func TestOrigin(t *testing.T) {
 	testkit.Parallel(t)
-	const want = "The errors begin in payments, at its call to Redis: connection refused"
+	const want = "Root cause in payments, at its call to Redis: connection refused"
 	var messages testkit.Buffer
 	chat := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(&messages, r.Body) }))
 	t.Cleanup(chat.Close)
@@ -58,7 +58,7 @@ func TestOrigin(t *testing.T) {
 	s.client("/pay", 8).timeout = testkit.Timeout
 	s.open()
 
-	testkit.WaitFor(t, "the chat gets the origin", func() bool { return strings.Contains(messages.String(), want) })
+	testkit.WaitFor(t, "the chat gets the origin", func() bool { return strings.Contains(messages.String(), want[len("R"):]) }) // A title has it in lower case.
 	var id string
 	testkit.WaitFor(t, "the incident is stored", func() bool {
 		list, err := c.client.Incidents(t.Context(), time.Time{}, time.Time{})
@@ -101,15 +101,15 @@ func TestOrigin(t *testing.T) {
 
 // checkOneMoment looks at an incident that has all failed requests of a cluster. Wherever its count is drawn, it must be that of the chart.
 func checkOneMoment(p *tab, origin string) {
-	const counts = `['[data-testid="affected"]', '[data-line="failed"]'].map(s => +document.querySelector(s)?.textContent.replace(/\D/g, ''))`
+	const counts = `['[data-testid="impact"]', '[data-line="failed"]'].map(s => +document.querySelector(s)?.textContent.match(/\d[\d,]*/)?.[0].replaceAll(',', ''))`
 	agree := func(view string) {
 		p.wait(view+" has both counts", counts+".every(n => n > 0)")
 		if got := eval[[]int](p, counts); got[0] != got[1] {
 			p.t.Errorf("%s: the incident has %d requests, and the chart %d", view, got[0], got[1])
 		}
 	}
-	p.wait("the browser's tab shows the incident", `document.title.includes('Critical: Failed requests')`)
-	p.wait("the card has the origin, and the summary does not repeat it", shows("findings", origin)+" && !"+shows("sentence", "/pay"))
+	p.wait("the browser's tab shows the incident", `document.title.includes('Critical: ') && document.title.includes('/pay fail')`)
+	p.wait("the card has the origin, and the summary does not repeat it", shows("cause", origin)+" && !"+shows("sentence", "/pay"))
 	agree("the overview")
 	p.click("incident")
 	p.wait("the incident is open", shows("origin", "Redis"))

@@ -104,12 +104,17 @@ func TestAlertsAreSetUpInTheBrowser(t *testing.T) {
 
 			p.click("save-links")
 			p.wait("messages have links", shows("state-links", "Messages link to"))
+			p.wait("the form proposes the browser's zone", `document.querySelector('[data-testid="time-zone-zone"]').value === Intl.DateTimeFormat().resolvedOptions().timeZone`)
+			p.typeInto("time-zone-zone", "Asia/Tokyo")
+			p.click("save-time-zone")
+			p.wait("messages have the zone", shows("state-time-zone", "Asia/Tokyo"))
 			p.typeInto("heartbeat-url", box.URL+"/watchdog")
 			p.click("save-heartbeat")
 			p.wait("the watchdog accepts a heartbeat", shows("state-heartbeat", "accepted the last one"))
 			c.awaitCLI(0, "No message has been sent to pagerduty", "setup")
 			c.must("alert", "test")
 			box.await(t, chat, c.base+"/alerts")
+			box.await(t, chat, " JST")
 			if out := c.must("setup"); strings.Count(out, "missing") != 2 || strings.Contains(p.text(), "s3cret") {
 				t.Errorf("got the steps %q and the page %q; want only the backups and the versions missing, and no secret", out, p.text())
 			}

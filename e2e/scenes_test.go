@@ -77,14 +77,14 @@ func serveProtected(s *stage, paths ...string) (keys *drillBackend) {
 var fourPaths = []string{"/account", "/cart", "/orders", "/search"}
 
 var scenes = []scene{
-	{"key-rotation", `requests to 4 endpoints.* rejected since .*: unknown signing key\. No rollout`, func(s *stage) func() {
+	{"key-rotation", `and 3 more endpoints.* rejected.* \(since .*\): unknown signing key\..* No rollout`, func(s *stage) func() {
 		keys := serveProtected(s, fourPaths...)
 		return func() { keys.set(keySet("new")) }
 	}},
-	{"script-error", `GET /orders.* failed since .*: script error`, backendTurns(respondWith(`{"id": 1}`), func(e object) {
+	{"script-error", `GET /orders.* fail.* \(since .*\): script error`, backendTurns(respondWith(`{"id": 1}`), func(e object) {
 		e["extra_config"] = object{"modifier/lua-proxy": object{"post": "local d = response.load():data(); d:set('gross', d:get('price'):get('net') * 1.2)"}}
 	})},
-	{"refused", `requests to 4 endpoints.* failed since .*: connection refused \(backend 127`, func(s *stage) func() {
+	{"refused", `requests to 4 endpoints.* fail.* \(since .*\): connection refused \(backend 127`, func(s *stage) func() {
 		b := s.backend()
 		var endpoints []object
 		for _, path := range fourPaths {
@@ -103,7 +103,7 @@ var scenes = []scene{
 		return expire
 	}},
 	// This endpoint fails from its first request. The resolver refuses its name without asking a server.
-	{"dns", `All requests to GET /orders.* failed since .*: DNS lookup failed \(backend orders\.\.internal`, func(s *stage) func() {
+	{"dns", `(?i)all requests to GET /orders.* fail.* \(since .*\): DNS lookup failed \(backend orders\.\.internal`, func(s *stage) func() {
 		s.hosts = append(s.hosts, "orders..internal:80")
 		s.node(drillConfig(drillEndpoint("/orders", "http://orders..internal")))
 		c := s.client("/orders", 0)
@@ -114,19 +114,19 @@ var scenes = []scene{
 		c.timeout = 2 * time.Second
 		return func() { b.set(respondAfter(time.Hour)) }
 	}},
-	{"timeout", `GET /orders.* failed since .*: timeout of backend 127`, backendTurns(respondAfter(time.Hour), nil)},
+	{"timeout", `GET /orders.* fail.* \(since .*\): timeout of backend 127`, backendTurns(respondAfter(time.Hour), nil)},
 	{"partial-merge", `GET /orders.* incomplete since .*: connection refused \(backend 127`, func(s *stage) func() {
 		order, stock := s.backend(), s.backend()
 		s.node(drillConfig(drillEndpoint("/orders", order.URL, stock.URL)))
 		s.client("/orders", usualRate)
 		return stock.refuse
 	}},
-	{"truncated", `GET /orders.* failed since .*: truncated response`, backendTurns(func(w http.ResponseWriter, _ *http.Request) {
+	{"truncated", `GET /orders.* fail.* \(since .*\): truncated response`, backendTurns(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = w.Write(make([]byte, 9000))
 		_ = http.NewResponseController(w).Flush()
 		panic(http.ErrAbortHandler)
 	}, withoutEncoding)},
-	{"undecodable", `GET /orders.* failed since .*: undecodable response \(backend 127`, backendTurns(respondWith("<html>Maintenance</html>"), nil)},
+	{"undecodable", `GET /orders.* fail.* \(since .*\): undecodable response \(backend 127`, backendTurns(respondWith("<html>Maintenance</html>"), nil)},
 	{"some-errors", `About [2-4]\d % of requests to GET /orders.*: status 503 from backend 127`, func(s *stage) func() {
 		var calls atomic.Int64
 		return backendTurns(func(w http.ResponseWriter, r *http.Request) {
@@ -136,7 +136,7 @@ var scenes = []scene{
 			healthyResponse(w, r)
 		}, nil)(s)
 	}},
-	{"low-traffic", `GET /report.* failed since .*: connection refused`, func(s *stage) func() {
+	{"low-traffic", `GET /report.* fail.* \(since .*\): connection refused`, func(s *stage) func() {
 		orders, reports := s.backend(), s.backend()
 		s.node(drillConfig(drillEndpoint("/orders", orders.URL), drillEndpoint("/report", reports.URL)))
 		s.client("/orders", usualRate)
@@ -150,7 +150,7 @@ var scenes = []scene{
 		s.client("/orders", 2*usualRate)
 		return far.refuse
 	}},
-	{"app-version", `GET /orders.* had client errors since .*status 400 from backend 127`, func(s *stage) func() {
+	{"app-version", `GET /orders.* are refused.* \(since .*status 400 from backend 127`, func(s *stage) func() {
 		b, old := serveOrders(s, func(e object) { withoutEncoding(e); e["input_headers"] = []string{"User-Agent"} })
 		old.agent, s.client("/orders", 2*usualRate).agent = "Shop/5.1 (Pixel 8)", "Shop/5.2 (Pixel 8)"
 		s.finally = `only from user agent Shop/5\.2: `
@@ -163,27 +163,27 @@ var scenes = []scene{
 			})
 		}
 	}},
-	{"flood", `GET /orders.* rejected since .*: rate limit`, func(s *stage) func() {
+	{"flood", `GET /orders.* rejected.* \(since .*\): rate limit`, func(s *stage) func() {
 		_, c := serveOrders(s, func(e object) { e["extra_config"] = object{"qos/ratelimit/router": object{"max_rate": 5}} })
 		return func() { c.setRate(15) }
 	}},
-	{"breaker", `GET /orders.* failed since .*: status 500 from backend 127.*, circuit breaker open`, backendTurns(func(w http.ResponseWriter, _ *http.Request) {
+	{"breaker", `GET /orders.* fail.* \(since .*\): status 500 from backend 127.*, circuit breaker open`, backendTurns(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(http.StatusInternalServerError)
 	}, func(e object) {
 		e["backend"].([]object)[0]["extra_config"] = object{"qos/circuit-breaker": object{"interval": 60, "timeout": 60, "max_errors": 3}}
 	})},
-	{"slow", `GET /orders.* slow since .*: backend 127.* is slow, and they take about [789]\d0 ms`, backendTurns(respondAfter(800*time.Millisecond), nil)},
-	{"no-traffic", `No requests to GET /orders.* have arrived since`, func(s *stage) func() {
+	{"slow", `GET /orders.* are slow, about [789]\d0 ms.*: slow responses from backend 127`, backendTurns(respondAfter(800*time.Millisecond), nil)},
+	{"no-traffic", `(?i)no requests to GET /orders.* arrive`, func(s *stage) func() {
 		_, c := serveOrders(s, nil)
 		return func() { c.setRate(0) }
 	}},
-	{"stock-krakend", `GET /orders.* failed since .*: status 500; the gateway does not report the reason`, func(s *stage) func() {
+	{"stock-krakend", `GET /orders.* fail.* \(since .*\): status 500; the gateway does not report the reason`, func(s *stage) func() {
 		b := s.backend()
 		s.stockGateway(drillConfig(drillEndpoint("/orders", b.URL)))
 		s.client("/orders", usualRate)
 		return b.refuse
 	}},
-	{"removed-route", `GET /orders.* rejected since .*: the route has vanished.* Revision 1 was rolled out`, func(s *stage) func() {
+	{"removed-route", `GET /orders.* rejected.* \(since .*\): the route has vanished.* Revision 1 was rolled out`, func(s *stage) func() {
 		b := s.backend()
 		s.node(drillConfig(drillEndpoint("/orders", b.URL), drillEndpoint("/cart", b.URL)))
 		s.client("/orders", usualRate)

@@ -163,7 +163,7 @@ func TestExportersAlone(t *testing.T) {
 	expectTraffic(t, c, api.TrafficQuery{By: api.ByEndpoint, Group: "proxy:orders"}, "proxy:orders /orders 9")
 
 	testkit.WaitFor(t, "the chat hears that Traefik is gone", func() bool {
-		return strings.Contains(messages.String(), "CRITICAL* traefik: No gateway has reported")
+		return strings.Contains(messages.String(), "CRITICAL* traefik: no gateway reports")
 	})
 	c.must("nodes", "forget", "traefik@127.0.0.1")
 	testkit.WaitFor(t, "its incident ends without a recovery", func() bool {

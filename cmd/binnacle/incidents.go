@@ -143,7 +143,7 @@ func printIncidents(w io.Writer, list []api.Incident, since, until time.Time) {
 		if in.Requests > 0 {
 			requests = countText(in.Requests, in.Estimated || in.Counts[api.HarmMissing] > 0, in.AtLeast)
 		}
-		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", cmp.Or(in.ID, dash), clock(in.Since), lasted, in.Severity, requests, strings.TrimSpace(in.Sentence(clock)+" "+harm(&in)))
+		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", cmp.Or(in.ID, dash), clock(cmp.Or(in.Card.Start, in.Since)), lasted, in.Severity, requests, strings.TrimSpace(in.Sentence(clock)+" "+harm(&in)))
 	}
 }
 
@@ -161,7 +161,7 @@ func harm(in *api.Incident) string {
 		sentences = append(sentences, "Caused by "+in.CausedBy+".")
 	}
 	if len(in.Episodes) > 1 {
-		sentences = append(sentences, "It has "+words.Count(len(in.Episodes), "episode")+".")
+		sentences = append(sentences, "It has "+words.Count(len(in.Episodes), "problem")+".")
 	}
 	if in.Ending != "" {
 		sentences = append(sentences, in.Ending)

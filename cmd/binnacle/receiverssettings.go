@@ -12,18 +12,22 @@ import (
 )
 
 func newReceiversSettings(conn *connection) *cobra.Command {
-	var pageURL, heartbeatURL string
+	var pageURL, timeZone, heartbeatURL string
 	cmd := &cobra.Command{
-		Use: "settings", Short: "Show or set the heartbeat and the address for links in messages", Args: noArgs,
+		Use: "settings", Short: "Show or set the heartbeat, and the address for links and the time zone in messages", Args: noArgs,
 		Long: `Settings changes only what you give; an empty value removes a setting. A flag or variable of the manager for the
 same setting wins, even an empty one.`,
 		Example: `  binnacle receivers settings --page-url https://binnacle.example.com
+  binnacle receivers settings --time-zone Europe/Berlin
   binnacle receivers settings --heartbeat-url-file heartbeat.url`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var change api.AlertSettingsChange
 			given := cmd.Flags().Changed
 			if given("page-url") {
 				change.PageURL = &pageURL
+			}
+			if given("time-zone") {
+				change.TimeZone = &timeZone
 			}
 			if given("heartbeat-url") || given("heartbeat-url-file") {
 				change.HeartbeatURL = &heartbeatURL
@@ -46,6 +50,7 @@ same setting wins, even an empty one.`,
 	}
 	f := cmd.Flags()
 	f.StringVar(&pageURL, "page-url", "", "`URL` at which your phone reaches the web UI")
+	f.StringVar(&timeZone, "time-zone", "", "`ZONE` of the times in messages, such as Europe/Berlin; UTC until it is set")
 	f.StringVar(&heartbeatURL, "heartbeat-url", "", "`URL` of a watchdog, to call each minute while the manager can alert")
 	f.String("heartbeat-url-file", "", "`FILE` with that URL, or -")
 	f.String("heartbeat-token-file", "", "`FILE` with a bearer token for the watchdog, which Gatus needs, or -; repeat it with each new URL")
@@ -76,6 +81,7 @@ func printAlertSettings(w io.Writer, s api.AlertSettings) {
 	printf(w, "SETTING\tVALUE\tFROM\tSTATE\n")
 	printf(w, "links\t%s\t%s\t%s\n", cmp.Or(s.PageURL, dash), cmp.Or(s.PageURLFlag, onlyIf(s.PageURL != "", "stored"), dash), dash)
 	printf(w, "heartbeat\t%s\t%s\t%s\n", cmp.Or(s.HeartbeatHost, dash), cmp.Or(s.HeartbeatFlag, onlyIf(s.HeartbeatHost != "", "stored"), dash), state)
+	printf(w, "time zone\t%s\t%s\t%s\n", cmp.Or(s.TimeZone, "UTC"), cmp.Or(onlyIf(s.TimeZone != "", "stored"), dash), dash)
 	if s.Silent != "" {
 		printf(w, "\nThis manager %s.\n", s.Silent)
 	}

@@ -28,6 +28,7 @@ type Notification struct {
 	IsRetold, HasOwnSummary bool
 
 	// IsSilenced holds back all but the end. IsCovered holds back the start: another conversation stands for it.
+	// Alertmanager gets a covered alert too, because it has its own ways to group and inhibit.
 	IsSilenced, IsCovered bool
 	// CalmSince is when the harm was last seen, if requests have been served without it since.
 	CalmSince time.Time

@@ -157,17 +157,17 @@ func Rules() []Rule {
 			Name: "BinnacleReadOnly", For: time.Minute, Severity: Critical,
 			Expr:        `binnacle_state_read_only > 0 or binnacle_metrics_read_only > 0 or binnacle_traces_read_only > 0`,
 			Summary:     "The manager {{ $labels.instance }} has stopped writing to disk",
-			Description: "Its disk is full or failing. Traffic is not affected, but changes and telemetry are rejected until you free space in --data-dir.",
+			Description: "Its disk is full or failing. Traffic is not affected, but changes and telemetry are rejected until you free space in its data directory.",
 		},
 		{
 			Name: "BinnacleDiskLow", Expr: `binnacle_state_disk_free_bytes < 2^30`, For: 10 * time.Minute, Severity: Warning,
 			Summary:     "The manager {{ $labels.instance }} has less than 1 GiB of free disk",
-			Description: "It will soon reject telemetry and changes. Free space in --data-dir, or set --metrics-max-bytes and --traces-max-bytes.",
+			Description: "It will soon reject telemetry and changes. Free space in its data directory; or set --metrics-max-bytes and --traces-max-bytes.",
 		},
 		{
 			Name: "BinnacleCertificateEnds", Expr: `binnacle_certificate_expiry_timestamp_seconds - time() < 14 * 86400`, Severity: Warning,
 			Summary:     "The certificate of the manager {{ $labels.instance }} has expired or expires within two weeks",
-			Description: "Replace the files of --tls-cert and --tls-key. The manager reads them without a restart.",
+			Description: "Replace the files of its certificate and key. The manager reads them without a restart.",
 		},
 		{
 			Name: "BinnacleNodeCertificateEnds", Severity: Warning,
@@ -196,7 +196,7 @@ func Rules() []Rule {
 			// A log to which nobody writes is not late.
 			Expr:        `time() - binnacle_metrics_log_last_sync_timestamp_seconds > 30 and on (job, instance) increase(binnacle_metrics_points_total[2m]) > 0`,
 			Summary:     "Telemetry accepted by {{ $labels.instance }} has not been synced to disk",
-			Description: "A power failure would lose the data received since the last sync. Check whether the disk of --data-dir is slow or failing.",
+			Description: "A power failure would lose the data received since the last sync. Check whether the disk of its data directory is slow or failing.",
 		},
 		{
 			Name: "BinnacleTelemetryRefused", For: 15 * time.Minute, Severity: Warning,

@@ -163,7 +163,7 @@ func (s *service) alertsClause() []api.Phrase {
 		}
 	}
 	switch {
-	case s.seen.Alerts.Silent:
+	case s.seen.Alerts.Silent && !slices.Contains(s.seen.Alerts.Heard, s.group):
 		return []api.Phrase{{Text: "nobody is alerted", Severity: api.Warning, Link: alertsLink}, {Text: ", because this restored manager is silent"}}
 	case s.isUnheard():
 		return []api.Phrase{

@@ -8,6 +8,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/report/brief"
 )
 
 // needsAttention reports whether an incident lasts and is unusual.
@@ -23,24 +24,12 @@ func incidentTroubles(s *Seen, rollouts []api.Rollout) (out []api.Trouble) {
 		if !needsAttention(in) || slices.ContainsFunc(rollouts, func(r api.Rollout) bool { return r.ID == in.Rollout && takenBack(&r, s.Now) }) {
 			continue
 		}
-		// Clients that do not know Incident write Since after the text.
-		var text strings.Builder
-		var since time.Time // That of the sentence, which is later than the incident's if the cause has returned.
-		for _, p := range in.Summary[1:] {
-			if since.IsZero() || p.Time.IsZero() {
-				text.WriteString(strings.TrimSuffix(p.Text, " since "))
-			} else {
-				text.WriteString(p.Time.UTC().Format("15:04 UTC"))
-			}
-			since = cmp.Or(since, p.Time)
+		t := api.Trouble{Key: in.Key, Severity: in.Severity, Link: in.Link, Since: cmp.Or(in.Card.Start, in.Since), Incident: in}
+		t.Subject, t.Text = brief.Trouble(in.Brief)
+		if since := brief.Line(in.Brief, api.BriefSince); since != nil && in.Returns > 0 {
+			t.Since = since[0].Time
 		}
-		if in.Returns == 0 {
-			since = in.Since
-		}
-		out = append(out, api.Trouble{
-			Key: in.Key, Severity: in.Severity, Subject: in.Summary[0].Text, Text: strings.Trim(text.String(), " ."),
-			Link: in.Link, Since: cmp.Or(since, in.Since), Incident: in,
-		})
+		out = append(out, t)
 	}
 	return out
 }
@@ -55,7 +44,7 @@ func takenBack(r *api.Rollout, now time.Time) bool {
 func harmOf(r *api.Rollout, incidents []api.Incident) string {
 	for _, in := range incidents {
 		said := in.Reason != "" && strings.Contains(r.Reason, reason.Reason(in.Reason).Describe().Text)
-		if in.Rollout == r.ID && in.Kind != api.IncidentNoTraffic && in.Severity != api.Info && !said {
+		if in.Rollout == r.ID && in.Kind != api.IncidentNoTraffic && in.Severity != api.Info && in.Cause != "" && !said {
 			return " (cause: " + in.Cause + ")"
 		}
 	}

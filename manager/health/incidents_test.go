@@ -8,15 +8,19 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
+	"github.com/binnacle-project/binnacle/internal/report/brief"
 )
 
 func failingIncident(subject, cause string) api.Incident {
 	since := now.Add(-time.Minute)
-	return api.Incident{
+	in := api.Incident{
 		Key: "incident/" + cause, Kind: api.IncidentFailing, Severity: api.Critical, Since: since, Cause: cause, Groups: []binnacle.Group{"eu"},
-		Summary: []api.Phrase{{Text: subject}, {Text: " have failed since "}, {Time: since}, {Text: ": " + cause + "."}},
-		Change:  []api.Phrase{{Text: " No rollout in the last hour."}},
+		Change: []api.Phrase{{Text: " No rollout in the last hour."}},
 	}
+	in.Brief = brief.With(api.Brief{Headline: subject + " fail"}, api.BriefCause, brief.Words(cause))
+	in.Brief = brief.During(in.Brief, since, time.Time{})
+	in.Summary = brief.Summary(&in, in.Brief)
+	return in
 }
 
 func TestOneCauseIsOneLine(t *testing.T) {
@@ -28,7 +32,7 @@ func TestOneCauseIsOneLine(t *testing.T) {
 		}
 	}
 	in := failingIncident("All requests to 4 endpoints", "connection refused")
-	f("while it lasts", in, "critical: All requests to 4 endpoints have failed: connection refused")
+	f("while it lasts", in, "critical: All requests to 4 endpoints fail: connection refused")
 	usual, ended := in, in
 	usual.Severity, ended.Until = api.Info, now
 	f("if it is usual", usual)
@@ -42,8 +46,8 @@ func TestSummaryNamesAChangeOnce(t *testing.T) {
 	got, _ := say(Seen{Nodes: []api.Node{node("a")}, Incidents: []api.Incident{
 		failingIncident("All requests to GET /price", "script error"), failingIncident("All requests to GET /cart", "connection lost"),
 	}})
-	want := "All requests to GET /cart have failed since 02:49: connection lost. " +
-		"All requests to GET /price have failed since 02:49: script error. No rollout in the last hour. 1 node is serving."
+	want := "All requests to GET /cart fail (since 02:49): connection lost. " +
+		"All requests to GET /price fail (since 02:49): script error. No rollout in the last hour. 1 node is serving."
 	if got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
@@ -53,7 +57,7 @@ func TestNewestOutageComesFirst(t *testing.T) {
 	older, newer := failingIncident("Older requests", "a"), failingIncident("Newer requests", "b")
 	older.Since = older.Since.Add(-time.Hour)
 	down := node("b", func(n *api.Node) { n.State, n.StateSince = api.Down, now.Add(-2*time.Hour) })
-	want := []string{"critical: Newer requests have failed: b", "critical: Older requests have failed: a", "critical: b is down"}
+	want := []string{"critical: Newer requests fail: b", "critical: Older requests fail: a", "critical: b is down"}
 	if _, got := say(Seen{Nodes: []api.Node{node("a"), down}, Incidents: []api.Incident{older, newer}}); !slices.Equal(got, want) {
 		t.Errorf("got %q; want %q", got, want)
 	}

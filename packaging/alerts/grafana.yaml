@@ -260,7 +260,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          description: Its disk is full or failing. Traffic is not affected, but changes and telemetry are rejected until you free space in --data-dir.
+          description: Its disk is full or failing. Traffic is not affected, but changes and telemetry are rejected until you free space in its data directory.
           summary: The manager {{ $labels.instance }} has stopped writing to disk
         data:
           - refId: situation
@@ -295,7 +295,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: It will soon reject telemetry and changes. Free space in --data-dir, or set --metrics-max-bytes and --traces-max-bytes.
+          description: It will soon reject telemetry and changes. Free space in its data directory; or set --metrics-max-bytes and --traces-max-bytes.
           summary: The manager {{ $labels.instance }} has less than 1 GiB of free disk
         data:
           - refId: situation
@@ -330,7 +330,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: Replace the files of --tls-cert and --tls-key. The manager reads them without a restart.
+          description: Replace the files of its certificate and key. The manager reads them without a restart.
           summary: The certificate of the manager {{ $labels.instance }} has expired or expires within two weeks
         data:
           - refId: situation
@@ -505,7 +505,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: A power failure would lose the data received since the last sync. Check whether the disk of --data-dir is slow or failing.
+          description: A power failure would lose the data received since the last sync. Check whether the disk of its data directory is slow or failing.
           summary: Telemetry accepted by {{ $labels.instance }} has not been synced to disk
         data:
           - refId: situation

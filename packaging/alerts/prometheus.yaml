@@ -65,7 +65,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          description: Its disk is full or failing. Traffic is not affected, but changes and telemetry are rejected until you free space in --data-dir.
+          description: Its disk is full or failing. Traffic is not affected, but changes and telemetry are rejected until you free space in its data directory.
           summary: The manager {{ $labels.instance }} has stopped writing to disk
       - alert: BinnacleDiskLow
         expr: binnacle_state_disk_free_bytes < 2^30
@@ -73,14 +73,14 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: It will soon reject telemetry and changes. Free space in --data-dir, or set --metrics-max-bytes and --traces-max-bytes.
+          description: It will soon reject telemetry and changes. Free space in its data directory; or set --metrics-max-bytes and --traces-max-bytes.
           summary: The manager {{ $labels.instance }} has less than 1 GiB of free disk
       - alert: BinnacleCertificateEnds
         expr: binnacle_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels:
           severity: warning
         annotations:
-          description: Replace the files of --tls-cert and --tls-key. The manager reads them without a restart.
+          description: Replace the files of its certificate and key. The manager reads them without a restart.
           summary: The certificate of the manager {{ $labels.instance }} has expired or expires within two weeks
       - alert: BinnacleNodeCertificateEnds
         expr: min by (job, group, node, file) (binnacle_node_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
@@ -117,7 +117,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: A power failure would lose the data received since the last sync. Check whether the disk of --data-dir is slow or failing.
+          description: A power failure would lose the data received since the last sync. Check whether the disk of its data directory is slow or failing.
           summary: Telemetry accepted by {{ $labels.instance }} has not been synced to disk
       - alert: BinnacleTelemetryRefused
         expr: sum by (job, instance, reason) (rate(binnacle_metrics_points_rejected_total[5m])) > 0

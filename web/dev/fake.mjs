@@ -143,6 +143,7 @@ function makeHealth(scene, nodes, now) {
   const incident = {
     ...failing, title: "Failed requests to GET /v1/stock/{id}", cause, kind: "failing", backends: ["stock.internal:8083"], requests: 5210, consumer_count: 4, consumers: [{ name: "acme", requests: 3100 }], returns: 1,
     card: { state: "ongoing", worst: "critical", times: "about", cause, harm: { requests: "5210 requests", who: "acme and 3 others", sentence: "Affected: 5210 requests and 4 consumers." } },
+    brief: { headline: `${subject} fail`, lines: [{ label: "Impact", text: [{ text: "5210 failed requests, 4 consumers" }] }, { label: "Cause", text: [{ text: cause }] }] },
     summary: [{ text: subject, severity: failing.severity, link: failing.link }, { text: " have failed since " }, { time: since }, { text: `: ${cause}.` }],
   };
   return {

@@ -134,6 +134,8 @@ export interface AlertReceiver {
   waiting: number;
   /** `unreached` counts the critical ones among them that no receiver has taken for two minutes. They stop the heartbeat. */
   unreached?: number;
+  /** `spared` counts those of `unreached` whose environment each pager leaves out. They page nobody, and stop no heartbeat. */
+  spared?: number;
   /** `last_delivery` is when its present address last accepted a message or a test. If `error` is empty too, no call was made. */
   last_delivery?: string;
   /** `error` says why the last attempt failed. It is empty after a success. */
@@ -153,10 +155,12 @@ export interface AlertReceiverList {
   notices?: QueryNotice[];
 }
 
-/** AlertSettings are the heartbeat and the address for links. */
+/** AlertSettings are the heartbeat, the address for links, and the time zone of messages. */
 export interface AlertSettings {
   /** `page_url` is where browsers reach the web UI. Messages link to it. */
   page_url?: string;
+  /** `time_zone` is that of the times in messages, such as Europe/Berlin. Empty means UTC. */
+  time_zone?: string;
   /** `heartbeat_host` is the host of the watchdog's URL, whose rest is a secret. */
   heartbeat_host?: string;
   /** `last_heartbeat` is when the watchdog last accepted one. `heartbeat_error` says why the last call failed. */
@@ -171,7 +175,7 @@ export interface AlertSettings {
   heartbeat_flag?: string;
   /** `read_only` says why neither these settings nor receivers can be saved. It is empty if they can. */
   read_only?: string;
-  /** `silent` says why a restored manager sends no alerts and no heartbeats, as the rest of a sentence that begins with "This manager". It is empty if it does send them. */
+  /** `silent` says why a restored manager holds back alerts and heartbeats, as the rest of a sentence that begins with "This manager". It is empty if it does send them. */
   silent?: string;
   /** `version` changes with what is stored. Send it as If-Match. */
   version?: string;
@@ -180,6 +184,7 @@ export interface AlertSettings {
 /** AlertSettingsChange is the body of PATCH /v1/alert-settings. A field that is missing keeps its setting, and an empty one removes it. */
 export interface AlertSettingsChange {
   page_url?: string;
+  time_zone?: string;
   /** `heartbeat_url` is called each minute while the manager can alert. No response has it. */
   heartbeat_url?: string;
   /** `heartbeat_token` is a bearer token for that URL, and is only taken together with it. */
@@ -191,8 +196,10 @@ export interface Alerts {
   /** `firing` lists the alerts that fire now, the most severe first. */
   firing: Alert[];
   receivers: AlertReceiver[];
-  /** `silent` says that a restored manager sends nothing to the receivers yet. */
+  /** `silent` says that a restored manager sends only the alerts of the groups that have reported to it. */
   silent?: boolean;
+  /** `heard` has those groups. */
+  heard?: string[];
   /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
   notices?: QueryNotice[];
 }
@@ -436,6 +443,27 @@ export interface BackendNameRequest {
 export interface BeginLogin {
   /** `challenge` is the SHA-256, in base64url, of a secret that only this caller has. */
   challenge: string;
+}
+
+/** Brief says what is wrong in a headline and at most five labelled lines. Messages, the page and the command show it, and Summary is the same as one text. */
+export interface Brief {
+  /** `service` is set if the headline needs it: in a cluster with several, and if it names no endpoint. */
+  service?: string;
+  /** `headline` says what is broken and how badly, such as "all requests to POST /orders fail". */
+  headline: string;
+  /** `recovery` is the headline for its end, such as "POST /orders works again". It may be empty. */
+  recovery?: string;
+  /** `lines` are in the order of the labels. A line without a fact is left out. */
+  lines?: BriefLine[];
+}
+
+/** BriefLabel stands before a line of a Brief. */
+export type BriefLabel = "Impact" | "Cause" | "Change" | "Since" | "Time" | "Note";
+
+/** BriefLine is one line of a Brief. Its text has no final period. */
+export interface BriefLine {
+  label: BriefLabel;
+  text: Phrase[] | null;
 }
 
 /** BudgetDay is what one day has spent. */
@@ -1613,6 +1641,8 @@ export interface Incident {
   display_names?: string[];
   /** `card` is what every view shows beside `title`. It is set in responses, and is not stored. */
   card?: IncidentCard;
+  /** `brief` is what its messages say. It is set in responses, and is not stored. */
+  brief?: Brief;
 }
 
 /** IncidentBeginning names the deploy with which some harm has begun. */
@@ -1629,11 +1659,13 @@ export interface IncidentCard {
   worst: Severity;
   /** `earlier` is a sentence about a critical episode that is over, if only lesser ones last. */
   earlier?: string;
+  /** `start` is the one that people are shown. It is later than Since if the incident names a change within the export interval in which it began. */
+  start?: string;
   /** `times` is the certainty of its start, its end and its duration. Those of the traffic are known only to an export interval. */
   times?: Certainty;
   /** `cause` is that of the incident, after the nodes or the revision to which it is confined. */
   cause?: string;
-  /** `findings` has the further sentences of Summary: about the origin, other episodes, and what to do. */
+  /** `findings` has the further sentences of Summary: about the root cause, other episodes, and what to do. */
   findings?: Phrase[];
   /** `harm` is that of all its episodes. */
   harm?: IncidentHarm;
@@ -1766,6 +1798,8 @@ export interface IncidentDetail {
   display_names?: string[];
   /** `card` is what every view shows beside `title`. It is set in responses, and is not stored. */
   card?: IncidentCard;
+  /** `brief` is what its messages say. It is set in responses, and is not stored. */
+  brief?: Brief;
   chart?: IncidentChart;
   /** `example_requests` has up to five affected requests, for readers who may see requests. Those whose traces have expired lack ids, client and consumer, and their path is the route. */
   example_requests?: KeptRequest[];
@@ -1824,6 +1858,7 @@ export interface IncidentEpisode {
   /** `title` is set for the one episode that an incident with several has its sentence from. */
   title?: string;
   backend_deploy?: number;
+  brief?: Brief;
 }
 
 /** IncidentHarm says what an incident has done to requests and clients. */
@@ -3078,6 +3113,8 @@ export interface Receiver {
   waiting: number;
   /** `unreached` counts the critical ones among them that no receiver has taken for two minutes. They stop the heartbeat. */
   unreached?: number;
+  /** `spared` counts those of `unreached` whose environment each pager leaves out. They page nobody, and stop no heartbeat. */
+  spared?: number;
   /** `last_delivery` is when its present address last accepted a message or a test. If `error` is empty too, no call was made. */
   last_delivery?: string;
   /** `error` says why the last attempt failed. It is empty after a success. */

@@ -4,6 +4,7 @@ import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
 import { anonymous, lacks } from "./access";
 import type { Incident, Node } from "./api";
+import { headlineOf } from "./components/brief";
 import { ManagerNotice } from "./components/managernotice";
 import { Menu, tabOf, Tabs } from "./components/menu";
 import { NoAccess } from "./components/noaccess";
@@ -39,7 +40,7 @@ function titleOf({ page, id: pathID, query }: Route, nodes: readonly Node[]): st
 function alarmOf(incidents: readonly Incident[]): string {
   const [worst, ...others] = incidents.filter((i) => i.severity === "critical");
   if (!worst) return "";
-  return others.length > 0 ? `🔴 ${others.length + 1} critical incidents · ` : `🔴 Critical: ${worst.title || worst.cause} · `;
+  return others.length > 0 ? `🔴 ${others.length + 1} critical incidents · ` : `🔴 Critical: ${headlineOf(worst) || worst.cause} · `;
 }
 
 export function App({ store }: { store: Store }) {

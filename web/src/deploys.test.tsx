@@ -112,7 +112,8 @@ test("the marks of a deploy lead to it", () => {
 
 test("an incident leads with the deploy that it began with", () => {
   const sentence = [{ text: "Began with " }, { text: "the deploy", link: "/deploys/7" }];
-  const incident = { id: "2", severity: "critical", since: ago(5), began_with: { sentence } };
+  const brief = { headline: "all requests fail", lines: [{ label: "Cause", text: [{ text: "status 500" }] }] };
+  const incident = { id: "2", brief, severity: "critical", since: ago(5), began_with: { sentence } };
   const html = page("/incidents/2", overview([]), NOW, as("viewer"), { [incidentPath("2")]: incident });
   expect(html).toMatch(/Began with .*href="\/deploys\/7".*data-testid="cause"/);
 });

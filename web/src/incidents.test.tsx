@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 import { manualHref } from "./manual";
-import type { HarmCount, Incident, IncidentCard, KeptRequest, Me } from "./api";
+import type { Brief, BriefLabel, HarmCount, Incident, IncidentCard, KeptRequest, Me } from "./api";
 import { parseMatchers } from "./matchers";
 import { activity, backend, iso, node, NOW, overview, reason, service, traffic, trafficRow } from "./fixtures";
 import { answered, page, tag } from "./fixtures.render";
@@ -20,9 +20,12 @@ const LINK = "/requests?group=default&harm=failed&incident=7&since=2026-11-21T22
 const failed: HarmCount = { kind: "failed", name: "Failed requests", requests: 1234, link: LINK };
 const harm = { counts: [failed], all: failed, requests: "1,234 requests", who: `${evil} and 6 others`, sentence: "Affected: 1,234 requests and 7 consumers." };
 const card: IncidentCard = { state: "ongoing", worst: "critical", times: "about", cause: evil, harm };
+const briefOf = (lines: Partial<Record<BriefLabel, string>>): Brief => ({
+  headline: evil, lines: Object.entries(lines).map(([label, text]) => ({ label: label as BriefLabel, text: [{ text }] })),
+});
 const incident: Incident = {
   id: "7", title: evil, groups: ["default"], key: "k", kind: "failing", severity: "critical", summary: [{ text: evil, link: ENDPOINT }], since: iso(NOW - 60_000), cause: evil, requests: 1234,
-  counts: { failed: 1234 }, card,
+  counts: { failed: 1234 }, card, brief: briefOf({ Impact: "1,234 requests", Cause: evil }),
   consumer_count: 7, consumers: [{ name: evil, requests: 900 }], returns: 2,
   endpoints: [{ group: "default", method: "GET", route: "/account" }], backends: ["b:1"], nodes: ["n-1"],
   link: ENDPOINT, examples: "/requests?reason=unknown_key",
@@ -92,18 +95,18 @@ describe("during an incident", () => {
     expect(draw("/")).not.toContain('data-testid="attention"');
   });
   test("its card has the origin, and nothing is said twice", () => {
-    const sentence = ["All requests", " have failed", " on gw-1: ", "timeout", ".", " The errors begin in payments."].map((text) => ({ text }));
+    const sentence = ["All requests", " have failed", " on gw-1: ", "timeout", ".", " Root cause in payments."].map((text) => ({ text }));
     const change = [{ text: " It began with a rollout." }];
-    const found = { ...card, cause: "on gw-1: timeout", findings: sentence.slice(-1) };
-    const incidents = [{ ...incident, cause: "timeout", summary: sentence, change, card: found }];
+    const brief = briefOf({ Cause: "on gw-1: timeout. Root cause in payments", Change: "It began with a rollout" });
+    const incidents = [{ ...incident, cause: "timeout", summary: sentence, change, brief }];
     const html = page("/", overview([node("n-1")], [], { health: { summary: [...sentence, ...change, ...summary], attention: [], incidents } }), NOW, admin);
-    expect(html).toMatch(/on gw-1: timeout.*begin in payments.*with a rollout/);
-    for (const text of ["timeout", "begin in payments", "with a rollout"]) expect(html.split(text)).toHaveLength(2);
+    expect(html).toMatch(/on gw-1: timeout.*cause in payments.*with a rollout/);
+    for (const text of ["timeout", "cause in payments", "with a rollout"]) expect(html.split(text)).toHaveLength(2);
     const events = ["7", "8", "7"].map((id, n) => ({ id: n, kind: "incident.updated", time: "", actor: "", message: "", data: { id } }));
     expect(oncePerIncident(events).map((e) => e.id)).toEqual([0, 1]);
   });
   test.each(["/", ENDPOINT])("%s has the count of the chart's moment", (path) => {
-    const data = Object.entries(answered(path, traffic(row))).map(([key, answer]) => [key, { ...(answer as object), incidents: [{ ...incident, card: { harm: { requests: "700 requests", sentence: "700 requests" } } }] }]);
+    const data = Object.entries(answered(path, traffic(row))).map(([key, answer]) => [key, { ...(answer as object), incidents: [{ ...incident, brief: briefOf({ Impact: "700 requests" }), card: { harm: { requests: "700 requests", sentence: "700 requests" } } }] }]);
     const html = page(path, o, NOW, admin, Object.fromEntries(data));
     expect(html).toMatch(/700\srequests/);
     expect(html).not.toContain("1,234");

@@ -127,7 +127,9 @@ export function atMomentOf<T extends Incident>(answer: Answer | undefined, i: T)
   const then = answer.incidents.find((other) => (other.id ? other.id === i.id : other.key === i.key));
   const episodes = then?.episodes?.length === i.episodes?.length ? then?.episodes : i.episodes;
   const card = i.card && { ...i.card, harm: then?.card?.harm };
-  return { ...i, requests: then?.requests, counts: then?.counts, card, consumers: then?.consumers ?? i.consumers, episodes };
+  const impact = then?.brief?.lines?.filter((l) => l.label === "Impact") ?? [];
+  const brief = i.brief && { ...i.brief, lines: [...impact, ...(i.brief.lines ?? []).filter((l) => l.label !== "Impact")] };
+  return { ...i, requests: then?.requests, counts: then?.counts, card, brief, consumers: then?.consumers ?? i.consumers, episodes };
 }
 
 /** Makes the calls of a question at the same time. */

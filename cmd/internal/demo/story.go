@@ -39,7 +39,7 @@ const mistypedSearch = "/serach" //nolint:misspell // It is the story's typo.
 var (
 	namesOrigin  = regexp.MustCompile(`Redis`)
 	namesRollout = regexp.MustCompile(`A rollout of`)
-	allClear     = regexp.MustCompile(`(RESOLVED|RECOVERED).*GET /(account|orders)`)
+	allClear     = regexp.MustCompile(`(RESOLVED|RECOVERED).* again, after .*\n.*GET /(account|orders)`)
 )
 
 // errInterrupted ends the story when the visitor has taken over.
@@ -92,7 +92,7 @@ func (s *story) playFault(ctx context.Context) error {
 		return err
 	}
 	s.scene.release.Store(harmfulRelease) // The fault follows at the scene's next look.
-	if err := s.awaitMessage(ctx, "the origin of the fault", namesOrigin); err != nil {
+	if err := s.awaitMessage(ctx, "the root cause of the fault", namesOrigin); err != nil {
 		return err
 	}
 	if err := s.tellConsumers(ctx); err != nil {

@@ -36,7 +36,7 @@ func TestStorySaysWhatItWaitsFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out strings.Builder
 		s := story{chat: &chat{posted: make(chan string, 2)}, say: func(format string, args ...any) { fmt.Fprintf(&out, format+"\n", args...) }}
-		s.chat.posted <- "RESOLVED All requests to GET /account failed."
+		s.chat.posted <- "RESOLVED backend orders works again, after 1m0s\nImpact: 90 failed requests · GET /account"
 		time.AfterFunc(20*time.Second, func() { s.chat.posted <- "A rollout of default failed" })
 		// The second message that it asks for has come first.
 		if err := errors.Join(s.awaitMessage(t.Context(), "news", namesRollout), s.awaitMessage(t.Context(), "the end", allClear)); err != nil {

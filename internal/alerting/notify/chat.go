@@ -2,59 +2,93 @@ package notify
 
 import (
 	"fmt"
-	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/alerting"
+	"github.com/binnacle-project/binnacle/internal/report/brief"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 // These bounds keep a message readable, and within the 28 KB that Teams takes.
 const (
 	maxChatAlerts = 15
-	maxChatBytes  = 500 // of one summary or description
+	// maxDetailed is how many of those have more than their titles.
+	maxDetailed  = 4
+	maxChatBytes = 500 // of one line
 )
 
-// chatLine is one line of a message for people.
+// chatLine is one line of a message for people. A title has a state, and the lines below it have labels.
 type chatLine struct {
-	state    string // a severity or one of the states below; empty for an explanation
-	text     string
-	incident string // its id, if it has one
+	state, label string
+	text         string
+	// incident is the id of that whose last line it is, or empty.
+	incident string
 }
 
-const (
-	stateResolved  = "resolved"
-	stateRecovered = "recovered"
-	// stateClosed takes the place of both if nothing shows a recovery.
-	stateClosed   = "closed"
-	stateReturned = "returned"
-	stateOrigin   = "origin"
+// lead returns the word that stands in bold before the text, or "".
+func (l chatLine) lead() string {
+	if l.label != "" {
+		return l.label + ":"
+	}
+	return strings.ToUpper(l.state)
+}
+
+// A look is how a state is shown.
+type look struct {
+	// sign is an emoji, and tag its name in ntfy. card is a color of an Adaptive Card, and mail one of CSS.
+	sign, tag, card, mail string
+}
+
+var (
+	red   = look{"🔴", "red_circle", "attention", "#c62828"}
+	amber = look{"🟠", "orange_circle", "warning", "#b45309"}
+	green = look{"🟢", "green_circle", "good", "#2e7d32"}
+	blue  = look{"🔵", "large_blue_circle", "accent", "#1565c0"}
+	// looks has no green for a closing without a recovery.
+	looks = map[string]look{
+		string(api.Critical): red, stateReturned: red, string(api.Warning): amber, stateClosed: amber,
+		stateResolved: green, stateRecovered: green, string(api.Info): blue, stateUpdate: blue,
+	}
 )
 
-// lines lists the alerts. Alerts with the same description have it once, at their end.
-func (m message) lines() []chatLine {
+// sign returns that of a title with a space after it, or "".
+func (l chatLine) sign() string {
+	if l.state == "" {
+		return ""
+	}
+	return looks[l.state].sign + " "
+}
+
+// plain returns a line without markup, sign or link.
+func (l chatLine) plain() string { return strings.TrimSpace(l.lead() + " " + l.text) }
+
+// marked returns the sign, and the lead between two marks for bold text. It ends with a space, unless it is empty.
+func (l chatLine) marked(bold string) string {
+	if l.lead() == "" {
+		return ""
+	}
+	return l.sign() + bold + l.lead() + bold + " "
+}
+
+// lines lists the alerts.
+func (m message) lines() (lines []chatLine) {
 	if m.weekly != nil {
 		return m.weekly.chatLines()
 	}
-	var lines []chatLine
 	shown := m.alerts[:min(len(m.alerts), maxChatAlerts)]
-	for i, e := range shown {
-		if e.step == stepGroupEnd {
-			lines = append(lines, m.groupEndLines(e)...)
-			continue
+	var items []item
+	for _, n := range shown {
+		items = append(items, m.itemsOf(n)...)
+	}
+	for i, it := range items {
+		lines = append(lines, chatLine{state: it.state, text: short(titleOf(it.Brief))})
+		for _, l := range it.Lines {
+			if i < maxDetailed {
+				lines = append(lines, chatLine{label: string(l.Label), text: short(brief.Text(l.Text, m.clock))})
+			}
 		}
-		lines = append(lines, m.lineOf(e))
-		if e.isEnd() || (e.step == stepOrigin && e.untold() != nil) {
-			continue
-		}
-		description := e.Annotations["description"]
-		follows := i+1 < len(shown) && !shown[i+1].resolved() && shown[i+1].Annotations["description"] == description
-		if description != "" && !follows && !alerting.IsGeneric(description) {
-			lines = append(lines, chatLine{text: short(description)})
-		}
+		lines[len(lines)-1].incident = it.incident
 	}
 	if rest := m.alerts[len(shown):]; len(rest) > 0 {
 		resolved := 0
@@ -68,45 +102,12 @@ func (m message) lines() []chatLine {
 	return lines
 }
 
-func (n notice) isEnd() bool { return n.resolved() || n.step == stepEnd }
-
-// lineOf returns the line of one alert.
-func (m message) lineOf(n notice) chatLine {
-	const moment = "Jan 2 15:04 MST"
-
-	severity, sentence := n.says()
-	state, text := string(severity), m.layOut(n, sentence)
-	since := n.Since.UTC().Format(moment)
-	hasTimes := alerting.IncidentOf(n.Alert) != "" || n.isRetold // Its alert lags behind those of its sentence.
-	switch p := n.untold(); {
-	case n.isEnd():
-		state, text.figures = stateResolved, n.outcome()
-		if n.ending() != "" {
-			state = stateClosed
-		}
-		if !hasTimes {
-			quoted := strings.TrimSuffix(text.sentence, ".")
-			text.sentence = fmt.Sprintf("The alert “%s” fired from %s to %s.", quoted, since, n.Ended.UTC().Format(moment))
-		}
-		return chatLine{state, text.String(), n.Incident.ID}
-	case n.step == stepOrigin && p != nil:
-		_, deploy := alerting.CutBackendDeploy(p.Change, p.BackendDeploy)
-		deployed := (&api.Health{Summary: deploy}).Sentence(utcClock)
-		text = layout{service: text.service, sentence: short(api.OriginSentence(p.Origins) + " " + deployed + " This is incident " + n.Incident.ID + ".")}
-		return chatLine{stateOrigin, text.String(), n.Incident.ID}
-	case n.step == stepRecovery:
-		state = stateRecovered
-		text.figures = n.harmSoFar()
-		if n.outage.Ending != "" {
-			state = stateClosed
-		}
-	case n.step == stepReturn:
-		state = stateReturned
+// titleOf leaves the first letter as it is, because a team's own words can begin with a name.
+func titleOf(b api.Brief) string {
+	if b.Service == "" {
+		return b.Headline
 	}
-	if !hasTimes {
-		text.sentence += " (since " + since + ")"
-	}
-	return chatLine{state, text.String(), n.Incident.ID}
+	return brief.Title(b)
 }
 
 // title says which cluster speaks.
@@ -160,64 +161,4 @@ func short(s string) string { return clip(s, maxChatBytes) }
 // clip makes one line of at most limit bytes.
 func clip(s string, limit int) string {
 	return words.Clip(binnacle.Line(strings.Join(strings.Fields(s), " ")), limit-len("…"))
-}
-
-// slackText keeps a name from becoming a mention or a link with a false text.
-var slackText = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
-
-// slackStyle matches text that Slack would show in bold, italics, struck out or as code.
-var slackStyle = regexp.MustCompile("\\*.+\\*|\\b_.+_\\b|~.+~|`.+`")
-
-// slack is the body for an incoming webhook of Slack. Styles cannot be escaped, so a message has no
-// markup at all if a summary looks like one.
-func (m message) slack() any {
-	lines := m.lines()
-	markup := m.weekly == nil && !slices.ContainsFunc(lines, func(l chatLine) bool { return l.state != "" && slackStyle.MatchString(l.text) })
-	stateForm, linkForm := "%s ", "%[2]s: %[1]s"
-	if markup {
-		stateForm, linkForm = "*%s* ", "<%s|%s>"
-	}
-	var b strings.Builder
-	for _, l := range lines {
-		if l.state != "" {
-			fmt.Fprintf(&b, stateForm, strings.ToUpper(l.state))
-		}
-		b.WriteString(slackText.Replace(l.text))
-		if link := m.ownLink(l); link != "" {
-			fmt.Fprintf(&b, " "+linkForm, slackText.Replace(link), linkLabel(l.incident))
-		}
-		b.WriteString("\n")
-	}
-	title := slackText.Replace(m.title())
-	if link := m.footer(); link != "" {
-		title += " · " + fmt.Sprintf(linkForm, slackText.Replace(link), m.footerLabel())
-	}
-	return object{"text": b.String() + title, "mrkdwn": markup, "unfurl_links": false}
-}
-
-var teamsColors = map[string]string{
-	string(api.Critical): "attention", string(api.Warning): "warning", string(api.Info): "default", stateResolved: "good", stateRecovered: "good", stateReturned: "warning",
-	stateOrigin: "default", stateClosed: "warning",
-}
-
-// teams is an Adaptive Card for a workflow of Microsoft Teams. It uses text runs,
-// because text blocks would read names as Markdown.
-func (m message) teams() any {
-	var body []object
-	for _, l := range append(m.lines(), chatLine{text: m.title()}) {
-		var runs []object
-		if l.state != "" {
-			runs = append(runs, object{"type": "TextRun", "text": strings.ToUpper(l.state) + " ", "weight": "bolder", "color": teamsColors[l.state]})
-		}
-		runs = append(runs, object{"type": "TextRun", "text": l.text, "isSubtle": l.state == ""})
-		if link := m.ownLink(l); link != "" {
-			runs = append(runs, object{"type": "TextRun", "text": " " + linkLabel(l.incident), "color": "accent", "selectAction": object{"type": "Action.OpenUrl", "url": link}})
-		}
-		body = append(body, object{"type": "RichTextBlock", "inlines": runs})
-	}
-	card := object{"type": "AdaptiveCard", "version": "1.2", "body": body, "msteams": object{"width": "full"}}
-	if link := m.footer(); link != "" {
-		card["actions"] = []object{{"type": "Action.OpenUrl", "title": m.footerLabel(), "url": link}}
-	}
-	return object{"type": "message", "attachments": []object{{"contentType": "application/vnd.microsoft.card.adaptive", "content": card}}}
 }

@@ -121,7 +121,7 @@ func (s *chatService) showTelegram(r *http.Request) (string, error) {
 }
 
 var (
-	discordState = regexp.MustCompile(`(?m)^\*\*([A-Z]+)\*\* `)
+	discordState = regexp.MustCompile(`(?m)^(\S+ )?\*\*([A-Z]+|[A-Z][a-z]+:)\*\* `)
 	discordLink  = regexp.MustCompile(`(?m) <(` + ownLinks.String() + `)>$`)
 	// discordDetects matches markup, mentions, links, emoji, and the beginnings of lists and headings.
 	discordDetects = regexp.MustCompile("(?m)[*_~`|<>\\[\\]@]|://|:\\w+:|\\w\\.[a-z]{2}|^(#|-|\\d+\\. )")
@@ -147,7 +147,7 @@ func (s *chatService) showDiscord(r *http.Request) (string, error) {
 	case body.Mentions.Parse == nil || len(body.Mentions.Parse) > 0 || body.Flags != 4:
 		return "", fmt.Errorf("mentions or previews are on: %+v", body)
 	}
-	content := discordState.ReplaceAllString(body.Content, "$1 ")
+	content := discordState.ReplaceAllString(body.Content, "$1$2 ")
 	_, active := unescape(discordLink.ReplaceAllString(content, ""))
 	if found := discordDetects.FindString(active); found != "" {
 		return "", fmt.Errorf("%q is no text in %q", found, body.Content)

@@ -20,8 +20,7 @@ type entry struct {
 	outage api.IncidentEpisode
 	// allClear is when a chat is due to hear that its incident or its outage is over, or zero.
 	allClear time.Time
-	// endpoints has the worst of those that its incident harms, and endpointCount counts all.
-	endpoints     []api.IncidentEndpoint
+	// endpointCount counts those that its incident harms.
 	endpointCount int
 	// located has those of its episodes that last and have an origin.
 	located []api.IncidentEpisode
@@ -31,8 +30,11 @@ type entry struct {
 	awaitsID, isRetold    bool
 	// episodes counts those of its incident, and announced those that have been announced.
 	episodes, announced int
-	// sentence is that of its incident at present, and lasting that of its latest episode that lasts.
-	sentence, lasting string
+	// brief is that of its incident at present, if that tells it. lasting is that of its latest episode that lasts.
+	brief, lasting api.Brief
+	// hasOwnSummary says that the words of a team's rule replace the headline. start is the one to show.
+	hasOwnSummary bool
+	start         time.Time
 	// keepsState is set unless the receiver is a chat.
 	keepsState bool
 	// hasPages is set if the receiver is PagerDuty.
@@ -182,8 +184,8 @@ type step string
 const (
 	stepStart       step = "the start"
 	stepEscalation  step = "the escalation"
-	stepEpisode     step = "a new episode"
-	stepOrigin      step = "the origin"
+	stepEpisode     step = "a new problem"
+	stepOrigin      step = "the root cause"
 	stepPage        step = "a new page"
 	stepRecovery    step = "the recovery"
 	stepReturn      step = "the return"

@@ -17,6 +17,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
+	"github.com/binnacle-project/binnacle/internal/report/brief"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
@@ -50,7 +51,7 @@ func withTrio(t *testing.T, s Settings, test func(*trio)) {
 			t.Fatal("could not set up", err)
 		}
 		g := &trio{t: t, store: statetest.Memory(t)}
-		g.incident.Store(&api.Incident{ID: "7", Since: time.Now(), Requests: 12})
+		g.incident.Store(&api.Incident{ID: "7", Since: time.Now(), Brief: outageBrief})
 		g.quiet.Store(&time.Time{})
 		for i := range int32(3) {
 			n, _ := start(t, Options{
@@ -146,7 +147,7 @@ func TestOneConversationUnderChangingLeaders(t *testing.T) {
 		g.want(time.Minute, "/2resolve critical", "resolve critical")
 		g.leader.Store(1)
 		g.want(time.Hour)
-		if got := g.pager.Events()[g.seen-1].Payload.Summary; !strings.Contains(got, "3h2m0s") || !strings.Contains(got, "12 requests") {
+		if got := g.pager.Events()[g.seen-1].Payload.Summary; !strings.Contains(got, "3h2m0s") || !strings.Contains(got, "15 of 30 failed") {
 			t.Errorf("the end says %q; want the duration and the harm", got)
 		}
 		if left, _ := g.store.List(g.t.Context(), toldPrefix); len(left) > 0 {
@@ -280,7 +281,7 @@ func TestPagerDutyAcrossKeys(t *testing.T) {
 func announce(severity api.Severity) func(*api.Incident) {
 	return func(in *api.Incident) {
 		in.Until, in.Acknowledged = time.Time{}, nil
-		in.Episodes = []api.IncidentEpisode{{Severity: severity, Announced: time.Now(), Summary: []api.Phrase{{Text: "It is dead."}}}}
+		in.Episodes = []api.IncidentEpisode{{Severity: severity, Announced: time.Now(), Brief: outageBrief}}
 	}
 }
 
@@ -319,11 +320,13 @@ func TestEscalationByAnEpisodePagesOnce(t *testing.T) {
 }
 
 func TestPeopleHearTheCauseOfAnAlert(t *testing.T) {
-	e := entry{Alert: critical}
-	e.take(about(api.Incident{Kind: api.IncidentAlert, Cause: "the canary fails"}))
-	if _, got := (notice{e, stepStart}).says(); got != critical.Summary()+": the canary fails" {
-		t.Errorf("got %q; want the summary and the cause", got)
+	failed := api.Alert{
+		Labels:      map[string]string{"alertname": alerting.RolloutFailedRule, "severity": "warning"},
+		Annotations: map[string]string{"summary": "A rollout of eu failed"},
 	}
+	e := entry{Alert: failed}
+	e.take(about(api.Incident{Kind: api.IncidentAlert, Cause: "the canary fails; if this is intended, roll out with --expect errors"}))
+	wantText(t, message{alerts: []notice{{e, stepStart}}}, "WARNING A rollout of eu failed", "Cause: the canary fails")
 }
 
 func TestChatHearsOfRecoveries(t *testing.T) {
@@ -332,6 +335,7 @@ func TestChatHearsOfRecoveries(t *testing.T) {
 		f := func(change func(*api.Incident), after time.Duration, want string) {
 			t.Helper()
 			change(&e.Incident)
+			e.Incident.Brief = outageBrief
 			e.take(about(e.Incident))
 			time.Sleep(after)
 			var got string
@@ -369,7 +373,7 @@ func TestChatHearsOfRecoveries(t *testing.T) {
 }
 
 func TestSmallerEpisodeNeverReplacesAPage(t *testing.T) {
-	says := func(text string) []api.Phrase { return []api.Phrase{{Text: text}} }
+	says := func(text string) api.Brief { return api.Brief{Headline: text} }
 	withTrio(t, Settings{}, func(g *trio) {
 		wantPage := func(after time.Duration, summary string) {
 			g.t.Helper()
@@ -378,34 +382,28 @@ func TestSmallerEpisodeNeverReplacesAPage(t *testing.T) {
 				g.t.Errorf("got %q; want %q", got, summary)
 			}
 		}
-		fire := func(summary string) {
-			a := critical
-			a.Annotations = map[string]string{"summary": summary}
-			g.fire(a)
-		}
-		outage := api.IncidentEpisode{Severity: api.Critical, Summary: says("All fail.")}
-		g.change(func(in *api.Incident) { in.Summary, in.Episodes = outage.Summary, []api.IncidentEpisode{outage} })
-		fire("All fail.")
-		wantPage(time.Minute, "All fail. Affected so far: 12 requests.")
+		outage := api.IncidentEpisode{Severity: api.Critical, Brief: says("all fail")}
+		g.change(func(in *api.Incident) { in.Brief, in.Episodes = outage.Brief, []api.IncidentEpisode{outage} })
+		g.fire(critical)
+		wantPage(time.Minute, "All fail.")
 
-		slowness := api.IncidentEpisode{Severity: api.Warning, Summary: says("Some are slow."), Announced: time.Now()}
+		slowness := api.IncidentEpisode{Severity: api.Warning, Brief: says("some are slow"), Announced: time.Now()}
 		g.change(func(in *api.Incident) {
-			in.Summary, in.Episodes = says("All fail. Some are slow."), []api.IncidentEpisode{outage, slowness}
+			in.Brief, in.Episodes = brief.Mention(outage.Brief, "Also", slowness.Brief), []api.IncidentEpisode{outage, slowness}
 		})
-		wantPage(time.Minute, "All fail. Some are slow.")
+		wantPage(time.Minute, "All fail. Also: some are slow.")
 
 		slowness.Origins = []api.IncidentOrigin{{Service: "stock"}}
 		g.change(func(in *api.Incident) { in.Episodes = []api.IncidentEpisode{outage, slowness} })
 		g.want(time.Minute)
 
-		outage.Until, outage.Summary = time.Now(), says("All failed.")
+		outage.Until, outage.Brief = time.Now(), says("all failed")
 		g.change(func(in *api.Incident) {
-			in.Summary, in.Episodes = slowness.Summary, []api.IncidentEpisode{outage, slowness}
+			in.Brief, in.Episodes = slowness.Brief, []api.IncidentEpisode{outage, slowness}
 		})
-		fire("Some are slow.")
-		wantPage(g.managers[0].opts.Repeat, "All failed. Some are slow. Affected so far: 12 requests.")
+		wantPage(g.managers[0].opts.Repeat, "All failed. Still: some are slow.")
 
-		later := api.IncidentEpisode{Severity: api.Warning, Summary: says("Others are slow."), Announced: time.Now()}
+		later := api.IncidentEpisode{Severity: api.Warning, Brief: says("others are slow"), Announced: time.Now()}
 		g.change(func(in *api.Incident) { in.Episodes = []api.IncidentEpisode{outage, slowness, later} })
 		g.want(time.Minute)
 	})

@@ -107,10 +107,7 @@ func (m message) fitsDiscord() bool {
 func (m message) discordContent(lines []chatLine) string {
 	var b strings.Builder
 	for _, l := range lines {
-		if l.state != "" {
-			b.WriteString("**" + strings.ToUpper(l.state) + "** ")
-		}
-		b.WriteString(discordText(l.text))
+		b.WriteString(l.marked("**") + discordText(l.text))
 		if link := m.ownLink(l); link != "" {
 			b.WriteString(" <" + link + ">")
 		}

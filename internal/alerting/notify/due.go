@@ -52,7 +52,7 @@ func (r *receiver) private(e *entry) bool {
 // speaks reports whether this manager sends the messages of a conversation. One that is cut off
 // leaves earlier alerts alone: missing data would resolve them falsely.
 func (r *receiver) speaks(ro role, e *entry) bool {
-	if ro.voice.IsSilent {
+	if _, isHeard := ro.voice.since(e); !isHeard {
 		return false
 	}
 	return ro.leads || r.private(e) || !ro.cutOff.IsZero() && !e.Shared && e.Since.After(ro.cutOff.Add(-leaderLostWithin))
@@ -172,10 +172,11 @@ func (r *receiver) lookUp(e *entry, l *list) bool {
 	}
 	// The alert of an incident outlasts it. A receiver must not be woken for harm from before its time.
 	lastSeen := cmp.Or(e.Incident.Until, e.Ended, n.CalmSince)
-	isOfEarlierTime := !lastSeen.IsZero() && (lastSeen.Before(r.added) || lastSeen.Before(e.sparedUntil) || lastSeen.Before(voice.Since))
+	spoken, _ := voice.since(e)
+	isOfEarlierTime := !lastSeen.IsZero() && (lastSeen.Before(r.added) || lastSeen.Before(e.sparedUntil) || lastSeen.Before(spoken))
 	isUnwanted := !e.open() && (isOfEarlierTime || !r.selects(e))
 	e.muted = n.IsSilenced || isUnwanted || r.choices.Load().isRemoved || (e.hasPages && e.canWait())
-	e.isCovered = n.IsCovered && !e.open() && !e.muted
+	e.isCovered = n.IsCovered && r.target.format != formatAlertmanager && !e.open() && !e.muted
 	e.muted = e.muted || e.isCovered
 	return true
 }
@@ -197,22 +198,22 @@ func (e *entry) take(n *alerting.Notification) {
 		Counts: in.Counts, AtLeast: in.AtLeast, Marked: in.Marked,
 	}
 	e.allClear = n.AllClear
-	e.sentence = in.Sentence(utcClock)
+	if n.IsRetold || alerting.IncidentOf(e.Alert) != "" {
+		e.brief, e.start = in.Brief, in.Card.Start
+	}
 	if n.IsRetold {
 		e.isRetold = true
-		e.annotate("summary", e.sentence)
-		e.annotate("description", "")
 		return
 	}
 	if in.Kind == api.IncidentAlert {
 		e.Incident.Cause = in.Cause
 	}
 	e.outage, e.located = alerting.OutageOf(&in), nil
-	e.endpoints, e.endpointCount = in.Endpoints, in.EndpointCount
+	e.endpointCount = in.EndpointCount
 	e.returnedGroups = n.Returns
 	for _, p := range in.Episodes {
 		if p.Until.IsZero() {
-			e.lasting = p.Sentence(utcClock)
+			e.lasting = p.Brief
 		}
 		if p.Until.IsZero() && alerting.IncidentOf(e.Alert) != "" && e.hearsOriginsOf(p) {
 			e.located = append(e.located, p)
@@ -221,9 +222,7 @@ func (e *entry) take(n *alerting.Notification) {
 	e.takeNews(in)
 	// A rule's own summary is that of its last evaluation, with older figures and perhaps the wrong tense.
 	isStale := e.over() || e.Closed || e.hasPages || e.muted || n.IsShared
-	if len(in.Summary) > 0 && (e.over() || alerting.IncidentOf(e.Alert) != "") && (isStale || !n.HasOwnSummary) {
-		e.annotate("summary", e.sentence)
-	}
+	e.hasOwnSummary = n.HasOwnSummary && !isStale
 	if n.IsShared && n.Readers == alerting.People && len(in.Groups) > 1 { // Each alert has only one of its groups.
 		e.Labels = maps.Clone(e.Labels)
 		delete(e.Labels, binnacle.LabelGroup)

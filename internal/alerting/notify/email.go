@@ -1,9 +1,12 @@
 package notify
 
 import (
+	"cmp"
 	"crypto/sha256"
+	_ "embed"
 	"encoding/base64"
 	"fmt"
+	"html/template"
 	netmail "net/mail"
 	"slices"
 	"strings"
@@ -13,7 +16,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 )
 
-// maxSubjectBytes is more than a list of mails shows. The body has the whole sentence.
+// maxSubjectBytes is more than a list of mails shows. The body has the whole title.
 const maxSubjectBytes = 160
 
 // A thread is what later mails of a conversation need from its first one.
@@ -39,20 +42,16 @@ func (m message) thread() thread {
 	sameIncident := t.Incident != "" && t.Incident == n.Incident.ID
 	continues := t.ID != "" && (n.open() || sameIncident)
 	if !continues {
-		_, sentence := n.says()
-		if strings.TrimSpace(sentence) == "" {
-			sentence = n.Name()
-		}
-		text := m.layoutOf(n.groups(), sentence)
-		text.moveRoutes(n.endpoints)
+		_, b := n.says()
+		b.Service = cmp.Or(m.serviceOf(n.groups()), b.Service)
 		t.ID = n.mailID()
-		t.Subject = clip("["+m.title()+"] "+text.String(), maxSubjectBytes)
+		t.Subject = clip("["+m.title()+"] "+titleOf(b), maxSubjectBytes)
 	}
 	t.Incident = n.Incident.ID
 	return t
 }
 
-// email returns the mail for a message with one notice. It is plain text, so a name cannot become markup.
+// email returns the mail for a message with one notice.
 func (m message) email(from, to netmail.Address) *mail.Msg {
 	if m.weekly != nil {
 		return m.weeklyEmail(from, to)
@@ -88,21 +87,44 @@ func (m message) newMail(from, to netmail.Address) *mail.Msg {
 	msg.SetUserAgent("binnacle/" + binnacle.Version)
 	msg.SetGenHeader("Auto-Submitted", "auto-generated") // This prevents out-of-office replies.
 
-	var body strings.Builder
-	for _, l := range m.lines() {
-		if l.state != "" {
-			msg.SetGenHeader("X-Binnacle-State", l.state)
-			body.WriteString(strings.ToUpper(l.state) + " ")
-		}
-		body.WriteString(l.text + "\n\n")
+	lines := m.lines()
+	if lines[0].state != "" {
+		msg.SetGenHeader("X-Binnacle-State", lines[0].state)
 	}
-	body.WriteString(m.title() + "\n")
-	if link := m.footer(); link != "" {
-		body.WriteString(m.footerLabel() + ": " + link)
+	var body strings.Builder
+	page := mailPage{Sender: m.title(), Link: m.footer(), LinkLabel: m.footerLabel()}
+	for _, l := range lines {
+		body.WriteString(l.plain() + "\n")
+		if m.weekly != nil {
+			body.WriteString("\n")
+		}
+		page.Rows = append(page.Rows, mailRow{IsTitle: l.state != "", Lead: l.lead(), Text: l.text, Color: looks[l.state].mail})
+	}
+	body.WriteString("\n" + m.title() + "\n")
+	if page.Link != "" {
+		body.WriteString(page.LinkLabel + ": " + page.Link)
 	}
 	msg.SetBodyString(mail.TypeTextPlain, body.String())
+	_ = msg.AddAlternativeHTMLTemplate(mailTemplate, page) // It writes into memory, and the plain text would do alone.
 	return msg
 }
+
+// A mailPage is the data of mailTemplate.
+type mailPage struct {
+	Rows                    []mailRow
+	Sender, Link, LinkLabel string
+}
+
+type mailRow struct {
+	IsTitle           bool
+	Lead, Text, Color string
+}
+
+//go:embed mail.html
+var mailHTML string
+
+// mailTemplate has a table and inline styles, because mail programs drop all other layout. It loads nothing.
+var mailTemplate = template.Must(template.New("mail").Parse(mailHTML))
 
 // literalHeader encodes a text that a mail program would take for an encoded word of RFC 2047.
 // Package mime leaves such a text as it is if it is ASCII.

@@ -2,6 +2,7 @@ package notify
 
 import (
 	"bytes"
+	"html"
 	"net/mail"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/brief"
 	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit/mailserver"
@@ -104,7 +106,7 @@ func TestIncidentIsOneThread(t *testing.T) {
 	ended := api.Incident{ID: "7", Until: time.Now().Add(-5 * time.Minute)}
 	ids := map[string]bool{}
 	for _, m := range []mailserver.Mail{
-		next(critical, api.Incident{ID: "7"}, "CRITICAL Escalated"),
+		next(critical, api.Incident{ID: "7"}, "CRITICAL escalated"),
 		next(critical, ended, "RESOLVED"),
 		next(critical, api.Incident{ID: "7", Returns: 1}, "RETURNED"),
 		next(critical, ended, "RESOLVED"),
@@ -177,8 +179,14 @@ func FuzzMailKeepsText(f *testing.F) {
 		if want := m.thread().Subject; got.Subject != want || got.Header.Get("Bcc") != "" {
 			t.Errorf("got the subject %q in %v; want %q", got.Subject, got.Header, want)
 		}
-		if !strings.HasPrefix(got.Body, "CRITICAL "+short(a.Summary())) {
+		title := short(brief.OfText(a.Summary()).Headline)
+		if !strings.HasPrefix(got.Body, "CRITICAL "+title) {
 			t.Errorf("got the body %q; want the summary %q", got.Body, a.Summary())
+		}
+		_, shown, _ := strings.Cut(got.HTML, "CRITICAL</span> ")
+		shown, _, _ = strings.Cut(shown, "<")
+		if html.UnescapeString(shown) != title {
+			t.Errorf("the HTML shows %q; want %q", shown, title)
 		}
 	})
 }

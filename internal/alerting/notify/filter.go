@@ -70,6 +70,16 @@ func (f filter) admits(e *entry) bool {
 	return (!hasService || f.names.Services.Has(service)) && (!hasEnvironment || f.names.Environments.Has(environment))
 }
 
+// leavesOutEnvironment reports whether a critical alert names only environments that a filter leaves out.
+func (f filter) leavesOutEnvironment(e *entry) bool {
+	ofEnvironments := filter{names: Names{Environments: f.names.Environments}, services: f.services}
+	if ofEnvironments.admits(e) {
+		return false
+	}
+	hasNone := func(m services.Member) bool { return m.Environment == "" }
+	return !slices.ContainsFunc(e.concerned, func(g binnacle.Group) bool { return slices.ContainsFunc(f.services().Of(g), hasNone) })
+}
+
 func (f filter) hasGroup(g binnacle.Group) bool { return f.groupSet().Has(g) }
 
 func (f filter) groupSet() namefilter.Groups {

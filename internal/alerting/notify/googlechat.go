@@ -27,10 +27,7 @@ func (m message) fitsGoogleChat() bool { return utf16Length(m.googleChatText()) 
 func (m message) googleChatText() string {
 	var b strings.Builder
 	for _, l := range m.lines() {
-		if l.state != "" {
-			b.WriteString("*" + strings.ToUpper(l.state) + "* ")
-		}
-		b.WriteString(googleChatLiteral(l.text))
+		b.WriteString(l.marked("*") + googleChatLiteral(l.text))
 		if link := m.ownLink(l); link != "" {
 			b.WriteString(" " + link)
 		}

@@ -65,18 +65,3 @@ func withFirstOfEachGroup(batch []notice) []notice {
 	})
 	return append(shown, counted...)
 }
-
-// groupEndLines says which groups report again.
-func (m message) groupEndLines(n notice) (lines []chatLine) {
-	for _, p := range n.returnedGroups[:min(len(n.returnedGroups), maxChatAlerts)] {
-		part := entry{Incident: api.Incident{Since: p.Since, Until: p.Until, Ending: p.Ending}}
-		state := stateResolved
-		if p.Ending != "" {
-			state = stateClosed
-		}
-		text := m.layoutOf(p.Groups, short(p.Sentence(utcClock)))
-		text.figures = part.outcome()
-		lines = append(lines, chatLine{state, text.String(), n.Incident.ID})
-	}
-	return lines
-}

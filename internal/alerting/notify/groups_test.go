@@ -110,7 +110,7 @@ func TestLabelThatPassesToAnotherGroupIsNews(t *testing.T) {
 			n.Update([]api.Alert{outageOf("production", "orders")})
 			got = append(got, r.after(time.Second)...)
 		}
-		if len(got) != 2 || !strings.HasPrefix(got[0], "*RESOLVED* Requests of staging") || !strings.HasPrefix(got[1], "*CRITICAL* Requests of production") {
+		if len(got) != 2 || !strings.Contains(got[0], "*RESOLVED* the alert “Requests of staging") || !strings.Contains(got[1], "*CRITICAL* Requests of production") {
 			t.Errorf("got %q; want the end in staging, and then the start in production", got)
 		}
 	})
@@ -132,7 +132,7 @@ func TestNewFaultIsFollowedByNoRecovery(t *testing.T) {
 			r.after(pause)
 			next := api.IncidentEpisode{Kind: api.IncidentFailing, Severity: api.Warning, Since: time.Now(), Announced: time.Now()}
 			change(api.Incident{ID: "1", Episodes: []api.IncidentEpisode{outage, next}})
-			if got := r.after(8 * time.Minute); len(got) != 1 || !strings.HasPrefix(got[0], "*WARNING* New episode") {
+			if got := r.after(8 * time.Minute); len(got) != 1 || !strings.Contains(got[0], "*WARNING* new problem") {
 				t.Errorf("after a pause of %v: got %q; want only the new fault", pause, got)
 			}
 		})

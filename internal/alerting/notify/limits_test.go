@@ -12,6 +12,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"github.com/binnacle-project/binnacle/internal/report/brief"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
@@ -58,11 +59,13 @@ func TestShortChatsHoldAConversation(t *testing.T) {
 		s.after(time.Minute)
 		n.Update(nil)
 		got := strings.Join(s.after(time.Minute), "\n---\n")
-		want := `CRITICAL @ann is down (since Jan 1 00:00 UTC)
-Look at it.
+		want := `🔴 CRITICAL @ann is down
+Since: 00:00 UTC
+Note: Look at it
 Binnacle prod · Open the alerts: https://page.invalid/alerts
 ---
-RESOLVED The alert “@ann is down” fired from Jan 1 00:00 UTC to Jan 1 00:01 UTC. It lasted 1m0s.
+🟢 RESOLVED the alert “@ann is down” has ended, after 1m0s
+Time: 00:00 UTC to 00:01 UTC
 Binnacle prod · Open the alerts: https://page.invalid/alerts`
 		if got != want {
 			t.Errorf("got\n%s\nwant\n%s", got, want)
@@ -165,7 +168,7 @@ func TestTestMessageSaysThatItHasNoLink(t *testing.T) {
 			notice := n.Test(t.Context(), "ann")[0].Notice
 			stop()
 			shown := s.after(time.Minute)[i]
-			if strings.Contains(shown, "--alert-page-url") != (page == "") || (notice != "") != (page == "") {
+			if strings.Contains(shown, "no link") != (page == "") || strings.Contains(shown, "--") || (notice != "") != (page == "") {
 				t.Errorf("with the page %q: got %q and the notice %q", page, shown, notice)
 			}
 		}
@@ -192,7 +195,7 @@ func FuzzShortChatsKeepText(f *testing.F) {
 			if err := r.post(t.Context(), "", []notice{{entry{Alert: a}, stepStart}}); err != nil {
 				t.Fatalf("%s: %v: %q", format, err, s.violations)
 			}
-			want := "CRITICAL " + strings.TrimSuffix(clip(a.Summary(), 200), "…")
+			want := "🔴 CRITICAL " + strings.TrimSuffix(clip(brief.OfText(a.Summary()).Headline, 200), "…")
 			if !strings.HasPrefix(s.shown[0], want) || !strings.HasSuffix(s.shown[0], "https://page.invalid/alerts") {
 				t.Errorf("%s shows %q; want %q and the link", format, s.shown[0], want)
 			}

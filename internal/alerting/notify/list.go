@@ -61,7 +61,7 @@ func (n *Notifier) Refresh(all []alerting.Notification) {
 func (n *Notifier) Recipients() (all alerting.Recipients) {
 	for _, r := range n.all() {
 		readers := readersOf(r.target.format)
-		if groups := r.filter().groupSet(); readers == alerting.People && groups.Narrows() {
+		if groups := r.groupSet(); readers == alerting.People && groups.Narrows() {
 			all.Selections = append(all.Selections, groups)
 		}
 		r.mu.Lock()
@@ -102,7 +102,7 @@ func (r *receiver) hasLocked(n *alerting.Notification) bool {
 		return isOpen && !e.resolved()
 	case n.Readers == alerting.People && alerting.IsOfSilentGateways(n.Alert):
 		// It must not stand for the alert of another group in the same incident.
-		return r.filter().hasGroup(groupOf(n.Alert)) || (isOpen && groupOf(e.Alert) == groupOf(n.Alert))
+		return r.groupSet().Has(groupOf(n.Alert)) || (isOpen && groupOf(e.Alert) == groupOf(n.Alert))
 	}
 	// Nobody is woken for a receiver while others take its critical alerts.
 	return r.target.format != formatPagerDuty || n.Name() != alerting.UndeliveredRule
@@ -141,7 +141,8 @@ func (r *receiver) partOf(n *alerting.Notification) *alerting.Notification {
 	if n == nil || !n.IsShared || n.Readers != alerting.People {
 		return n
 	}
-	own := slices.DeleteFunc(slices.Clone(n.Incident.Groups), func(g binnacle.Group) bool { return !r.filter().hasGroup(g) })
+	admitted := r.groupSet()
+	own := slices.DeleteFunc(slices.Clone(n.Incident.Groups), func(g binnacle.Group) bool { return !admitted.Has(g) })
 	if len(own) == 0 || len(own) == len(n.Incident.Groups) {
 		return n
 	}

@@ -101,7 +101,7 @@ func (l *mailLogin) record(err error) error {
 	l.works = false
 	l.next = time.Now().Add(loginBackoff.Delay(l.refusals))
 	l.refusals++
-	l.refusal = fmt.Errorf("%w; the next attempt is at %s, or after a new password or a test alert", err, utcClock(l.next))
+	l.refusal = fmt.Errorf("%w; the next attempt is at %s, or after a new password or a test alert", err, l.next.UTC().Format("15:04 UTC"))
 	return l.refusal
 }
 

@@ -58,6 +58,8 @@ type message struct {
 	now        time.Time
 	// services is Options.Services.
 	services func() services.Directory
+	// zone is that of its times. Nil means UTC.
+	zone *time.Location
 }
 
 type object = map[string]any
@@ -77,12 +79,15 @@ func (m message) link(id string) string {
 
 // outcome says how long a resolved alert has lasted, and what harm its incident has done.
 func (e entry) outcome() string {
-	lasted := cmp.Or(e.Incident.Until, e.Ended).Sub(cmp.Or(e.Incident.Since, e.Since))
-	text := "It lasted " + max(lasted.Round(time.Second), time.Second).String()
+	text := "It lasted " + roundly(e.lasted())
 	if e.Incident.Returns > 0 {
 		text += ", with pauses"
 	}
 	return strings.Join(strings.Fields(text+". "+e.ending()+" "+e.Incident.Harm()), " ")
+}
+
+func (e entry) lasted() time.Duration {
+	return cmp.Or(e.Incident.Until, e.Ended).Sub(cmp.Or(e.Incident.Since, e.Since))
 }
 
 // ending says why the incident has ended, if nothing shows a recovery. Earlier versions have stored only that its level is usual.
@@ -114,9 +119,8 @@ func (m message) wire(e notice) wireAlert {
 	if e.resolved() && e.over() {
 		e.annotate("outcome", e.outcome())
 	}
-	if alerting.IncidentOf(e.Alert) != "" {
-		_, summary := e.says()
-		e.annotate("summary", summary)
+	if _, b := e.says(); e.hasBrief() && b.Headline != e.Summary() { // A team's own summary stays as it is.
+		e.annotate("summary", m.sentence(b))
 	}
 	return wireAlert{Labels: e.Labels, Annotations: e.Annotations, StartsAt: e.Since, EndsAt: e.Ended, GeneratorURL: m.link(e.Incident.ID)}
 }

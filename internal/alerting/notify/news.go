@@ -7,6 +7,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
+	"github.com/binnacle-project/binnacle/internal/report/brief"
 )
 
 // sameNewsWithin is how far apart managers announce one episode.
@@ -61,8 +62,10 @@ func joined(episodes []api.IncidentEpisode, announced time.Time) api.IncidentEpi
 	slices.SortStableFunc(episodes, func(a, b api.IncidentEpisode) int { return cmp.Compare(rank(a), rank(b)) })
 	all := episodes[0]
 	all.Announced = announced
+	var others []api.Brief
 	for _, p := range episodes[1:] {
-		all.Summary = slices.Concat(all.Summary, []api.Phrase{{Text: " "}}, p.Summary)
+		others = append(others, p.Brief)
 	}
+	all.Brief = brief.Mention(all.Brief, "Also", others...)
 	return all
 }

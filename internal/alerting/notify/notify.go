@@ -81,6 +81,7 @@ type Notifier struct {
 	weekly *mirror.Map[weeklyRecord] // nil without a Store or WriteWeekly
 	calls  *lastcall.Log
 	page   atomic.Value // the string of SetPageURL
+	zone   atomic.Pointer[time.Location]
 	// receivers has those of the settings, and stored those of SetStored. A slice is never changed.
 	receivers []*receiver
 	stored    atomic.Pointer[[]*receiver]
@@ -240,6 +241,9 @@ func (n *Notifier) pageURL() string {
 	return cmp.Or(n.opts.PageURL, stored)
 }
 
+// SetZone sets that of the times in messages. Nil means UTC.
+func (n *Notifier) SetZone(zone *time.Location) { n.zone.Store(zone) }
+
 // Calls returns the outcomes of the last calls. The heartbeat keeps its own there too.
 func (n *Notifier) Calls() *lastcall.Log { return n.calls }
 
@@ -292,13 +296,13 @@ func (n *Notifier) test(ctx context.Context, actor string, receivers []*receiver
 func (n *Notifier) testNotice() string {
 	switch {
 	case n.opts.voice().IsSilent:
-		return "This manager was restored from a backup, and sends only tests until it is confirmed."
+		return "This manager was restored from a backup, and holds back the alerts of services that do not report to it until it is confirmed."
 	case n.pageURL() == "":
-		return "Messages have no link to their incident: set the address for links under Receivers, or with --alert-page-url."
+		return "Messages have no link to their incident: set the address for links under Receivers; or use --alert-page-url."
 	}
 	return ""
 }
 
 func (n *Notifier) testDescription(actor string) string {
-	return strings.TrimSpace(actor + " sent it. Nothing is wrong. " + n.testNotice())
+	return strings.TrimSpace(actor + " sent it. Nothing is wrong. " + withoutFlags(n.testNotice()))
 }

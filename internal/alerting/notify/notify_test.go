@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -27,6 +28,9 @@ import (
 )
 
 const hookURL = "http://hook.invalid/s3cret"
+
+// slackTitle matches the first line of an alert after its sign.
+var slackTitle = regexp.MustCompile(`(?m)^\S+ (\*[A-Z]+\* .*)$`)
 
 // hook is a JSON or Slack webhook without a socket, for tests in virtual time.
 type hook struct {
@@ -58,8 +62,9 @@ func (h *hook) RoundTrip(r *http.Request) (*http.Response, error) {
 		if err := json.NewDecoder(r.Body).Decode(&body); err != nil {
 			return nil, err
 		}
-		lines := strings.Split(body.Text, "\n")
-		h.got = append(h.got, lines[:len(lines)-1]...) // the last is the title
+		for _, title := range slackTitle.FindAllStringSubmatch(body.Text, -1) {
+			h.got = append(h.got, title[1])
+		}
 		for _, a := range body.Alerts {
 			h.got = append(h.got, a.Status+" "+a.Labels["node"])
 		}
@@ -168,16 +173,15 @@ func TestChatHearsOfOneCauseOnce(t *testing.T) {
 				Annotations: map[string]string{"summary": summary}, Since: time.Now(),
 			}
 		}
-		const since = " (since Jan 1 00:00 UTC)"
 		warning, critical := alert(alerting.IncidentWarningRule, "warning", "Some fail."), alert(alerting.IncidentRule, "critical", "All fail.")
 		threshold := alert("Threshold", "critical", "Over 10 %")
 		threshold.Redundant = true
 
 		update(warning)
-		chat.want(t, 0, "*WARNING* Some fail.")
+		chat.want(t, 0, "*WARNING* Some fail")
 		program.want(t, 0, "firing BinnacleIncidentWarning")
 		update(critical, warning)
-		chat.want(t, 0, "*CRITICAL* Escalated: All fail.")
+		chat.want(t, 0, "*CRITICAL* escalated: All fail")
 		program.want(t, 0, "firing BinnacleIncident")
 		update(critical, threshold)
 		chat.want(t, time.Minute)
@@ -185,13 +189,13 @@ func TestChatHearsOfOneCauseOnce(t *testing.T) {
 		update(alert(alerting.IncidentRule, "critical", "All failed."))
 		chat.want(t, 10*time.Minute)
 		update()
-		chat.want(t, time.Hour, "*RESOLVED* All failed. It lasted 11m0s.")
+		chat.want(t, time.Hour, "*RESOLVED* the alert “All failed” has ended, after 11m0s")
 
 		// An alert that the chat knows is not resolved by becoming redundant.
 		own := threshold
 		own.Redundant = false
 		update(own)
-		chat.want(t, 0, "*CRITICAL* Over 10 %"+since)
+		chat.want(t, 0, "*CRITICAL* Over 10 %")
 		update(threshold)
 		chat.want(t, time.Minute)
 	})
@@ -380,10 +384,14 @@ func TestChatMessages(t *testing.T) {
 		m.alerts = append(m.alerts, notice{entry: entry{Alert: a}})
 	}
 	m.alerts[2].Ended, m.alerts[2].Incident.ID = at.Add(time.Hour), "7"
-	want := `*CRITICAL* &lt;!channel&gt; [x](y) is down (since Jan 2 03:04 UTC)
-*CRITICAL* b is down (since Jan 2 03:04 UTC)
-Look at it.
-*RESOLVED* The alert “c is down” fired from Jan 2 03:04 UTC to Jan 2 04:04 UTC. It lasted 1h0m0s. <https://page.invalid/incidents/7|Open incident 7>
+	want := `🔴 *CRITICAL* &lt;!channel&gt; [x](y) is down
+*Since:* Jan 2 03:04 UTC
+*Note:* Look at it
+🔴 *CRITICAL* b is down
+*Since:* Jan 2 03:04 UTC
+*Note:* Look at it
+🟢 *RESOLVED* the alert “c is down” has ended, after 1h0m0s
+*Time:* Jan 2 03:04 UTC to Jan 2 04:04 UTC · <https://page.invalid/incidents/7|Open incident 7>
 Binnacle prod · <https://page.invalid/alerts|Open the alerts>`
 	if got := m.slack().(object)["text"]; got != want {
 		t.Errorf("Slack: got\n%s\nwant\n%s", got, want)

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
@@ -45,33 +44,43 @@ func checkNtfyURL(u *url.URL) error {
 	return nil
 }
 
-// ntfyText is the body of a request to a topic. ntfy shows it as it is.
-func (m message) ntfyText() string {
-	var lines []string
+// ntfyText returns the title and the body of a request to a topic. ntfy shows them as they are.
+func (m message) ntfyText() (title, body string) {
+	var texts []string
 	for _, l := range m.lines() {
-		parts := []string{strings.ToUpper(l.state), l.text, m.ownLink(l)}
-		lines = append(lines, strings.TrimSpace(strings.Join(parts, " ")))
+		texts = append(texts, strings.TrimSpace(l.plain()+" "+m.ownLink(l)))
 	}
+	footer := m.title()
 	if link := m.footer(); link != "" {
-		lines = append(lines, m.footerLabel()+": "+link)
+		footer += " · " + m.footerLabel() + ": " + link
 	}
-	return strings.Join(lines, "\n")
+	if m.weekly != nil {
+		return m.title(), strings.Join(append(texts, footer), "\n")
+	}
+	return texts[0], strings.Join(append(texts[1:], footer), "\n")
 }
 
-func (m message) fitsNtfy() bool { return len(m.ntfyText()) <= maxNtfyBytes }
+func (m message) fitsNtfy() bool {
+	_, body := m.ntfyText()
+	return len(body) <= maxNtfyBytes
+}
 
 // ntfy returns the body and the headers. Only a message with critical news is urgent.
 func (m message) ntfy() ([]byte, http.Header) {
+	title, body := m.ntfyText()
+	lines := m.lines()
 	header := http.Header{}
 	header.Set("Content-Type", "text/plain; charset=utf-8")
-	header.Set("X-Title", mime.BEncoding.Encode("utf-8", m.title()))
+	header.Set("X-Title", mime.BEncoding.Encode("utf-8", literalHeader(title)))
 	header.Set("X-Priority", "default")
-	isUrgent := slices.ContainsFunc(m.lines(), func(l chatLine) bool { return l.state == string(api.Critical) || l.state == stateReturned })
-	if isUrgent {
+	if slices.ContainsFunc(lines, func(l chatLine) bool { return looks[l.state] == red }) {
 		header.Set("X-Priority", "urgent")
+	}
+	if tag := looks[lines[0].state].tag; tag != "" {
+		header.Set("X-Tags", tag)
 	}
 	if link := m.footer(); link != "" {
 		header.Set("X-Click", link)
 	}
-	return []byte(words.Clip(m.ntfyText(), maxNtfyBytes)), header
+	return []byte(words.Clip(body, maxNtfyBytes)), header
 }

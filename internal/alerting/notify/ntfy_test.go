@@ -3,6 +3,7 @@ package notify
 import (
 	"fmt"
 	"io"
+	"mime"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -54,7 +55,8 @@ func TestNtfyGetsWhatChatsGet(t *testing.T) {
 			if len(body) >= 4096 {
 				t.Errorf("a message of %d bytes becomes an attachment", len(body))
 			}
-			return strings.Join([]string{r.URL.Path, r.Header.Get("X-Title"), r.Header.Get("X-Priority"), body}, "|")
+			title, _ := new(mime.WordDecoder).DecodeHeader(r.Header.Get("X-Title"))
+			return strings.Join([]string{r.URL.Path, r.Header.Get("X-Priority"), r.Header.Get("X-Tags"), title, body}, "|")
 		}}
 		o := s.options(t, "ntfy=http://ntfy.invalid/topic")
 		o.Labels = map[string]string{"cluster": "Köln"}
@@ -66,8 +68,8 @@ func TestNtfyGetsWhatChatsGet(t *testing.T) {
 		n.Update(nil)
 		got = append(got, s.after(time.Minute)...)
 		want := []string{
-			"/topic|=?utf-8?b?QmlubmFjbGUgS8O2bG4=?=|urgent|CRITICAL a is down (since Jan 1 00:00 UTC)\nLook at it.",
-			"/topic|=?utf-8?b?QmlubmFjbGUgS8O2bG4=?=|default|RESOLVED The alert “a is down” fired from Jan 1 00:00 UTC to Jan 1 00:01 UTC. It lasted 1m0s.",
+			"/topic|urgent|red_circle|CRITICAL a is down|Since: 00:00 UTC\nNote: Look at it\nBinnacle Köln",
+			"/topic|default|green_circle|RESOLVED the alert “a is down” has ended, after 1m0s|Time: 00:00 UTC to 00:01 UTC\nBinnacle Köln",
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("got %q; want %q", got, want)

@@ -15,11 +15,11 @@ const maxOrigins = 6
 const doubtAfter = 90 * time.Second
 
 // hearsOriginsOf reports whether a receiver is told where the traces of an episode lead. One that keeps the state of
-// the incident gets only the origins that its sentence has.
+// the incident gets only the origins that its brief has.
 func (e entry) hearsOriginsOf(p api.IncidentEpisode) bool {
 	hasOrigin := len(api.CertainOrigins(p.Origins)) > 0
 	if e.keepsState {
-		return hasOrigin && strings.Contains(e.sentence, api.OriginSentence(p.Origins))
+		return hasOrigin && mentions(e.brief, strings.TrimSuffix(api.OriginSentence(p.Origins), "."))
 	}
 	return hasOrigin || time.Since(p.Since) >= doubtAfter
 }
@@ -64,10 +64,10 @@ func (n notice) originsTold() string {
 	if !renews {
 		t.Origins = n.Origins
 	}
-	_, sentence := n.says()
+	_, b := n.says()
 	for i, p := range n.located {
 		for _, o := range worthTelling(p) {
-			said := n.step == stepOrigin && n.untold() == &n.located[i] || strings.Contains(short(sentence), o.Where())
+			said := n.step == stepOrigin && n.untold() == &n.located[i] || mentions(b, o.Where())
 			if !t.knows(o) && (said || n.open() && n.knows(o)) {
 				t.Origins += noteOf(o) + "\n"
 			}

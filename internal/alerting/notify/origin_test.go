@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/brief"
 )
 
 func beginsIn(service string) func(*api.Incident) {
 	return func(in *api.Incident) {
 		origins := []api.IncidentOrigin{{Service: service}}
-		in.Summary = []api.Phrase{{Text: api.OriginSentence(origins)}}
-		in.Episodes = []api.IncidentEpisode{{Severity: api.Critical, Origins: origins, Summary: in.Summary}}
+		in.Brief = brief.With(api.Brief{Headline: "all requests fail"}, api.BriefCause, brief.Words(api.OriginSentence(origins)))
+		in.Episodes = []api.IncidentEpisode{{Severity: api.Critical, Origins: origins, Brief: in.Brief}}
 	}
 }
 
@@ -37,9 +38,7 @@ func TestOriginIsToldOnceUnderTheSameKey(t *testing.T) {
 func TestOriginInTheFirstMessageNeedsNoSecond(t *testing.T) {
 	withTrio(t, Settings{}, func(g *trio) {
 		g.change(beginsIn("payments"))
-		a := critical
-		a.Annotations = map[string]string{"summary": g.incident.Load().Episodes[0].Sentence(utcClock)}
-		g.fire(a)
+		g.fire(critical)
 		g.want(10*time.Minute, "trigger critical")
 	})
 }

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/report/brief"
 )
 
 // DefaultPagerDutyURL is the Events API v2 of PagerDuty's US region.
@@ -27,25 +29,25 @@ const (
 // Source: PagerDuty's Events API v2, "Send an Alert Event", "Event Action Behavior".
 func (m message) pagerDuty() any {
 	n := m.alerts[0]
-	severity, sentence := n.says()
-	summary := m.layOut(n, sentence)
+	severity, _ := n.says()
+	it := m.itemOf(n)
 	action, key := "trigger", n.pageKey()
 	switch n.step {
 	case stepAcknowledge:
 		action = "acknowledge"
 	case stepEnd:
-		action, summary.figures = "resolve", n.outcome()
+		action = "resolve"
 	}
 	details := object{"description": short(n.Annotations["description"])}
 	for _, name := range slices.Sorted(maps.Keys(n.Labels))[:min(len(n.Labels), maxDetails)] {
 		details[short(name)] = short(n.Labels[name])
 	}
-	payload := object{
-		"summary": clip(summary.String(), maxSummary), "severity": severity, "source": clip(m.title(), maxDedupKey),
-		"timestamp": n.Since.UTC().Format(time.RFC3339), "class": short(n.Name()), "custom_details": details,
+	for _, l := range it.Lines {
+		details[string(l.Label)] = short(brief.Text(l.Text, m.clock))
 	}
-	if payload["summary"] == "" { // PagerDuty would refuse it for ever
-		payload["summary"] = short(n.Name())
+	payload := object{
+		"summary": clip(m.sentence(it.Brief), maxSummary), "severity": severity, "source": clip(m.title(), maxDedupKey),
+		"timestamp": n.Since.UTC().Format(time.RFC3339), "class": short(n.Name()), "custom_details": details,
 	}
 	if group := n.Labels["group"]; group != "" {
 		payload["group"] = short(group)

@@ -104,7 +104,7 @@ func (r *receiver) postOnce(ctx context.Context, m message) error {
 }
 
 func (r *receiver) message(batch []notice) message {
-	return message{receiver: r.name, page: r.pageURL(), alerts: batch, now: time.Now().UTC(), services: r.opts.Services}
+	return message{receiver: r.name, page: r.notifier.pageURL(), alerts: batch, now: time.Now().UTC(), services: r.opts.Services, zone: r.notifier.zone.Load()}
 }
 
 func isTimeout(err error) bool {

@@ -155,7 +155,7 @@ func (j *judge) look(now time.Time) {
 	}
 	untaken := map[subject]time.Time{}
 	for i, r := range all {
-		var unreached int64
+		var unreached, spared int64
 		var isImminent bool
 		for about, e := range standings[i].owed {
 			if isTaken(r, about, e) {
@@ -167,13 +167,41 @@ func (j *judge) look(now time.Time) {
 			if waited >= patience {
 				unreached++
 			}
+			if waited >= patience && sparesPagers(all, &e) {
+				spared++
+			}
 		}
 		failsSince := standings[i].failsSince
 		hasFailedLong := !failsSince.IsZero() && now.Sub(failsSince) >= patience
+		r.spared.Store(spared)
 		r.unreached.Store(unreached)
 		r.isFailing.Store(hasFailedLong && (r.isFailing.Load() || !isImminent))
 	}
 	j.untaken = untaken
+}
+
+func (r *receiver) isPager() bool {
+	return r.target.format == formatPagerDuty || r.target.format == formatJSON
+}
+
+// sparesPagers reports whether there are pagers, and each leaves out the environment of an alert. Nobody has then
+// asked to be woken for it.
+func sparesPagers(all []*receiver, e *entry) (hasPager bool) {
+	for _, r := range all {
+		if !r.isPager() || r.choices.Load().isRemoved {
+			continue
+		}
+		if !r.filter().leavesOutEnvironment(e) {
+			return false
+		}
+		hasPager = true
+	}
+	return hasPager
+}
+
+// mustPage reports whether the receiver with a name is owed an alert that has reached nobody, and spares no pager.
+func (n *Notifier) mustPage(name string) bool {
+	return slices.ContainsFunc(n.all(), func(r *receiver) bool { return r.name == name && r.unreached.Load() > r.spared.Load() })
 }
 
 // untakenSince lets the wait of the last run go on, so that a restart does not resume the heartbeat.
@@ -203,6 +231,8 @@ func (r *receiver) selects(e *entry) bool {
 	switch about := alerting.ReceiverOf(e.Alert); {
 	case about == r.name:
 		return false
+	case about != "" && e.Severity() == api.Critical && r.isPager():
+		return r.notifier.mustPage(about) || !e.Failed.IsZero() // What it has failed to take stays owed.
 	case about != "" && (isChat(r.target.format) || e.Severity() == api.Critical):
 		return true
 	}

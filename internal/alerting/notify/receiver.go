@@ -47,13 +47,14 @@ type receiver struct {
 	// added is when it was stored, or zero.
 	added time.Time
 	// source is that of a stored receiver. Notifier.mu guards it.
-	source  Stored
-	told    *mirror.Map[entry] // of all receivers; nil without a control state
-	calls   *lastcall.Log      // of all receivers
-	pageURL func() string
-	opts    Options
-	log     *slog.Logger
-	client  *http.Client
+	source Stored
+	told   *mirror.Map[entry] // of all receivers; nil without a control state
+	calls  *lastcall.Log      // of all receivers
+	// notifier is its owner.
+	notifier *Notifier
+	opts     Options
+	log      *slog.Logger
+	client   *http.Client
 	// wake has it look at its queue now. So does refreshed, while a message waits for a fact.
 	wake, refreshed chan struct{}
 	pace            pacer
@@ -65,6 +66,8 @@ type receiver struct {
 	// unreached counts the critical alerts that it is owed, and that have reached nobody for too long. isFailing says
 	// that its attempts have failed for that long. The judge sets both.
 	unreached atomic.Int64
+	// spared counts those of unreached whose environment each pager leaves out.
+	spared    atomic.Int64
 	isFailing atomic.Bool
 
 	// Only run touches these.
@@ -97,7 +100,7 @@ type choices struct {
 func (n *Notifier) newReceiver(name string, t target) *receiver {
 	o := n.opts
 	r := &receiver{
-		name: name, target: t, opts: o, calls: n.calls, pageURL: n.pageURL, log: o.Log.With("component", "alerts", "receiver", name),
+		name: name, target: t, opts: o, calls: n.calls, notifier: n, log: o.Log.With("component", "alerts", "receiver", name),
 		wake: make(chan struct{}, 1), refreshed: make(chan struct{}, 1), queue: queue{},
 		client: secreturl.NewClient(o.Transport, o.timeout()),
 		sent:   new(metrics.Counter), failures: new(metrics.Counter), dropped: new(metrics.Counter),
@@ -182,7 +185,7 @@ func (r *receiver) status() api.AlertReceiver {
 	if u, err := r.target.address(); err == nil {
 		s.Host = u.Host
 	}
-	s.Unreached = int(r.unreached.Load())
+	s.Unreached, s.Spared = int(r.unreached.Load()), int(r.spared.Load())
 	last := r.calls.Last(r.callAddress())
 	s.LastDelivery, s.Error = last.Accepted, last.Error
 	return s

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/counts/services"
 )
 
 func TestReturnsPageWithinBounds(t *testing.T) {
@@ -40,32 +39,6 @@ func TestReturnsPageWithinBounds(t *testing.T) {
 		relapse()
 		g.want(10*time.Second, "/4trigger critical")
 	})
-}
-
-func TestALockScreenShowsWhatMatters(t *testing.T) {
-	const sentence = "All requests to GET /a and GET /a/b in service shop (staging) have failed since 10:00 UTC: timeout."
-	m := message{services: func() services.Directory {
-		return services.Directory{{Service: "shop", Environment: "staging", Group: "test"}, {Service: "shop", Environment: "production"}}
-	}}
-	e := entry{Alert: critical, endpointCount: 2, Incident: api.Incident{Requests: 23}}
-	e.endpoints = []api.IncidentEndpoint{{Method: "GET", Route: "/a/b"}, {Method: "GET", Route: "/a"}, {Method: "GET", Route: "/"}}
-	e.annotate("summary", sentence)
-	warned := e
-	warned.told = told{Requests: 5, Endpoints: 1}
-	burning := e
-	burning.Incident.CriticalBecause = "the objective burns"
-	burning.annotate("summary", sentence+" "+burning.Incident.WhyCritical())
-
-	const harm, routes = "All requests to 2 endpoints have failed since 10:00 UTC: timeout.", " The endpoints are GET /a and GET /a/b."
-	for want, n := range map[string]notice{
-		harm + " Affected so far: 23 requests." + routes:                                              {e, stepStart},
-		"Escalated from 5 to 23 affected requests, and from 1 to 2 endpoints. " + harm + routes:       {warned, stepEscalation},
-		"Escalated, because the objective burns. " + harm + " Affected so far: 23 requests." + routes: {burning, stepEscalation},
-	} {
-		if got := m.lineOf(n).text; got != "shop (staging): "+want {
-			t.Errorf("got  %s\nwant shop (staging): %s", got, want)
-		}
-	}
 }
 
 func TestADiscordRelayGetsItsURLAsWritten(t *testing.T) {

@@ -120,8 +120,9 @@ func (m message) fitsTelegram() bool {
 // telegramText has its links as plain URLs. Telegram refuses a message whose link entity has a local host name.
 func (m message) telegramText() (t styledText) {
 	for _, l := range m.lines() {
-		if l.state != "" {
-			t.addBold(strings.ToUpper(l.state))
+		if l.lead() != "" {
+			t.add(l.sign())
+			t.addBold(l.lead())
 			t.add(" ")
 		}
 		t.addLiteral(l.text)

@@ -70,29 +70,27 @@ func TestWorstNewsComesFirst(t *testing.T) {
 
 func TestEpisodesOfOneMomentAreAllTold(t *testing.T) {
 	episode := func(text string, severity api.Severity, announced time.Time) api.IncidentEpisode {
-		return api.IncidentEpisode{Severity: severity, Summary: []api.Phrase{{Text: text}}, Announced: announced}
+		return api.IncidentEpisode{Severity: severity, Brief: api.Brief{Headline: text}, Announced: announced}
 	}
 	now := time.Date(2030, 1, 1, 10, 0, 0, 0, time.UTC)
 	in := api.Incident{ID: "1", Episodes: []api.IncidentEpisode{
-		episode("First.", api.Critical, time.Time{}),
-		episode("Slow.", api.Warning, now),
-		episode("Down.", api.Critical, now),
+		episode("first", api.Critical, time.Time{}),
+		episode("slow", api.Warning, now),
+		episode("down", api.Critical, now),
 	}}
 	e := entry{Alert: critical}
 	e.take(about(in))
 	n := notice{e, stepEpisode}
-	if severity, text := n.says(); severity != api.Critical || text != "Down. Slow." {
-		t.Errorf("got %s %q; want both new episodes, the critical one first", severity, text)
-	}
+	wantText(t, message{alerts: []notice{n}}, "CRITICAL new problem: down", "Note: Also: slow")
 
 	e.told = n.taken(now)
 	e.take(about(in))
 	if e.hasNews() {
 		t.Error("the same episodes are news again")
 	}
-	in.Episodes = append(in.Episodes, episode("Also down.", api.Critical, now.Add(2*time.Second)))
+	in.Episodes = append(in.Episodes, episode("gone", api.Critical, now.Add(2*time.Second)))
 	e.take(about(in))
-	if _, text := (notice{e, stepEpisode}).says(); !e.hasNews() || text != "Also down." {
-		t.Errorf("two seconds later: got the news %t with %q; want the further episode", e.hasNews(), text)
+	if _, b := (notice{e, stepEpisode}).says(); !e.hasNews() || b.Headline != "gone" {
+		t.Errorf("two seconds later: got the news %t with %q; want the further episode", e.hasNews(), b.Headline)
 	}
 }

@@ -3,6 +3,7 @@ package notify
 import (
 	"bufio"
 	"context"
+	"encoding/json"
 	"io"
 	"net"
 	"net/http"
@@ -42,6 +43,10 @@ func (h *slowHook) serve(ctx context.Context, conn net.Conn) {
 		return
 	}
 	body, _ := io.ReadAll(r.Body)
+	var ofSlack struct{ Text string }
+	if json.Unmarshal(body, &ofSlack) == nil && ofSlack.Text != "" { // Its block has the same words.
+		body = []byte(ofSlack.Text)
+	}
 	h.mu.Lock()
 	h.bodies = append(h.bodies, string(body))
 	delay := h.delay

@@ -2,24 +2,63 @@ package notify
 
 import (
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	namefilter "github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // A Voice says how a manager speaks that was restored from a backup. The zero value is that of any other.
 type Voice struct {
-	// IsSilent lets only test messages pass.
+	// IsSilent lets only test messages pass, and the alerts of the groups in Heard.
 	IsSilent bool
-	// Since is when that silence ended. What was over by then is no news.
+	// Since is when that silence ended, and Heard has the groups for which it ended earlier. What was over by then is
+	// no news.
 	Since time.Time
+	Heard map[binnacle.Group]time.Time
 	// Mark is part of the key of each page that it opens. The original has the same cluster, and gives the same ids to
 	// other incidents.
 	Mark string
 }
 
-// IsSilent reports whether only test messages are sent.
-func (n *Notifier) IsSilent() bool { return n.opts.voice().IsSilent }
+// since returns from when on the messages of a conversation are sent. It reports false if they are not yet.
+func (v Voice) since(e *entry) (since time.Time, isHeard bool) {
+	groups := e.groups()
+	isAwaited := func(g binnacle.Group) bool { return v.Heard[g].IsZero() }
+	if groups == nil || slices.ContainsFunc(groups, isAwaited) {
+		return v.Since, !v.IsSilent
+	}
+	for _, g := range groups {
+		since = timerange.Later(since, v.Heard[g])
+	}
+	return since, true
+}
+
+// groupSet returns the groups that a receiver hears of in an incident which several share. A silent manager tells it
+// only of those that it has heard.
+func (r *receiver) groupSet() namefilter.Groups {
+	set := r.filter().groupSet()
+	v := r.opts.voice()
+	heard := slices.DeleteFunc(slices.Collect(maps.Keys(v.Heard)), func(g binnacle.Group) bool { return !set.Has(g) })
+	if v.IsSilent && len(heard) > 0 {
+		return namefilter.Groups{Only: heard}
+	}
+	return set
+}
+
+// WithState adds to some alerts that of the receivers, and whether the manager is silent.
+func (n *Notifier) WithState(all api.Alerts) api.Alerts {
+	all.Receivers = n.Receivers()
+	if v := n.opts.voice(); v.IsSilent {
+		all.Silent, all.Heard = true, slices.Sorted(maps.Keys(v.Heard))
+	}
+	return all
+}
 
 func (o *Options) voice() Voice {
 	if o.Voice == nil {

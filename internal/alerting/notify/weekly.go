@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -76,7 +77,7 @@ func (n *Notifier) Audience(receiver string) (Audience, bool) {
 }
 
 func (r *receiver) audience() Audience {
-	a := Audience{Severity: r.filter().severity, Zone: time.UTC, Environments: r.filter().names.Environments.Only, Groups: r.filter().groups}
+	a := Audience{Severity: r.filter().severity, Zone: cmp.Or(r.notifier.zone.Load(), time.UTC), Environments: r.filter().names.Environments.Only, Groups: r.filter().groups}
 	if r.filter().groups != nil || r.filter().hasNames() {
 		a.HasGroup = r.filter().hasGroup
 	}
@@ -235,7 +236,7 @@ func (r *receiver) weeklyParts(paragraphs []string, due time.Time) (parts []mess
 		endsParagraph[len(lines)-1] = true
 	}
 	partOf := func(lines []string) message {
-		return message{receiver: r.name, page: r.pageURL(), weekly: &weeklyText{lines, r.opts.Labels["cluster"], due}}
+		return message{receiver: r.name, page: r.notifier.pageURL(), weekly: &weeklyText{lines, r.opts.Labels["cluster"], due}}
 	}
 	limit, isLimited := chatLimits[r.target.format]
 	for len(lines) > 0 {
@@ -276,7 +277,7 @@ func (m message) weeklyLink() string {
 	return strings.TrimRight(m.page, "/") + "/objectives"
 }
 
-// weeklyEmail is plain text, as the mail of an alert is. Another attempt has the same Message-ID.
+// weeklyEmail returns the mail of a weekly message. Another attempt has the same Message-ID.
 func (m message) weeklyEmail(from, to netmail.Address) *mail.Msg {
 	msg := m.newMail(from, to)
 	sum := sha256.Sum256(fmt.Appendln(nil, m.weekly.cluster, to.Address, m.weekly.due.Unix()))

@@ -40,11 +40,17 @@ func parseWeeklyTime(text string) (w weeklyTime, _ error) {
 		return w, fmt.Errorf("%.20q is no time of day: want one such as 09:00", fields[1])
 	}
 	w.hour, w.minute = clock.Hour(), clock.Minute()
-	// The managers of a group can have different local zones.
-	if w.zone, err = time.LoadLocation(fields[2]); err != nil || w.zone == time.Local {
-		return w, fmt.Errorf("%.60q is no time zone: want a name such as Europe/Berlin or UTC", fields[2])
+	w.zone, err = ParseZone(fields[2])
+	return w, err
+}
+
+// ParseZone reads the name of a time zone. The empty one is UTC.
+func ParseZone(name string) (*time.Location, error) {
+	zone, err := time.LoadLocation(name)
+	if err != nil || zone == time.Local { // The managers of a group can have different local zones.
+		return nil, fmt.Errorf("%.60q is no time zone: want a name such as Europe/Berlin or UTC", name)
 	}
-	return w, nil
+	return zone, nil
 }
 
 // String returns the form that parseWeeklyTime reads.

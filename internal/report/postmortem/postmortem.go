@@ -14,6 +14,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/brief"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
@@ -44,7 +45,7 @@ func (doc *document) incident(d *api.IncidentDetail, now time.Time) {
 	if d.BeganWith != nil {
 		doc.paragraph((&api.Health{Summary: d.BeganWith.Sentence}).Sentence(clock))
 	}
-	doc.paragraph(d.Sentence(clock))
+	doc.brief(&d.Incident, clock)
 	doc.paragraph(d.Card.Earlier)
 	known := d.Card.Times.Qualify
 	end := "ongoing"
@@ -52,15 +53,14 @@ func (doc *document) incident(d *api.IncidentDetail, now time.Time) {
 		end = known(doc.time(d.Until))
 	}
 	doc.table("", []string{"Severity", "Start", "End", "Duration"}, [][]string{
-		{string(d.Severity), known(doc.time(d.Since)), end, known(cmp.Or(d.Until, now).Sub(d.Since).Round(time.Second).String())},
+		{string(d.Severity), known(doc.time(cmp.Or(d.Card.Start, d.Since))), end, known(cmp.Or(d.Until, now).Sub(d.Since).Round(time.Second).String())},
 	})
-	doc.paragraph(d.Harm())
 	if d.CausedBy != "" {
 		doc.paragraph("Caused by a flood of consumer " + d.CausedBy + ".")
 	}
 	doc.origins(d.Origins)
 	if len(d.Episodes) > 1 {
-		doc.table("Episodes", []string{"Start", "Severity", "Affected", "What"}, rows(d.Episodes, func(e api.IncidentEpisode) []string {
+		doc.table("Problems", []string{"Start", "Severity", "Affected", "What"}, rows(d.Episodes, func(e api.IncidentEpisode) []string {
 			return []string{known(doc.time(e.Since)), string(e.Severity), e.HarmedRequests(), e.Sentence(clock)}
 		}))
 	}
@@ -89,8 +89,25 @@ func (doc *document) incident(d *api.IncidentDetail, now time.Time) {
 	doc.table("Timeline", []string{"Time", "Who", "What"}, rows(d.Timeline, entry))
 }
 
+// brief writes that of an incident. A manager of 0.10 sends none.
+func (doc *document) brief(in *api.Incident, clock func(time.Time) string) {
+	if in.Brief.Headline == "" {
+		doc.paragraph(in.Sentence(clock) + " " + in.Harm())
+		return
+	}
+	doc.WriteString(doc.escape(brief.Title(in.Brief)) + "\n")
+	for _, l := range in.Brief.Lines {
+		bullet := "  "
+		if doc.markdown {
+			bullet = "- "
+		}
+		doc.WriteString(bullet + doc.escape(string(l.Label)+": "+brief.Text(l.Text, clock)) + "\n")
+	}
+	doc.WriteString("\n")
+}
+
 func (doc *document) origins(all []api.IncidentOrigin) {
-	title := "Origin"
+	title := "Root cause in the traces"
 	if len(api.CertainOrigins(all)) == 0 {
 		title = "Where the traces end"
 	}

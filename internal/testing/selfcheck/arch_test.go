@@ -43,6 +43,7 @@ var layers = [][]string{
 		"internal/report/postmortem", "internal/report/results", "internal/report/sheet", "internal/schema/krakendfile",
 		"internal/schema/openapi", "internal/storage/mirror", "internal/telemetry/masking",
 	},
+	{"internal/report/brief"},
 	{"api", "internal/storage/state", "otlp/wire"},
 	{"internal"}, // shared helpers; one that needs more than the root is listed in a higher layer
 	{""},         // the root package

@@ -14,6 +14,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/brief"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/testing/fleet"
 )
@@ -159,17 +160,11 @@ func (a *account) checkIncident(in *api.Incident) {
 	}
 }
 
-var (
-	claimedShare     = regexp.MustCompile(`^(?:(?:(About|At least) (\d+) %|(\d+) of (\d+)|(All|Nearly all))[\d ]*(?:of )?(admitted )?requests)`)
-	claimedEndpoints = regexp.MustCompile(`(GET|POST) /[^ ,.]+`)
-)
-
 // checkEpisode wants each end near a request that a fault has harmed, and the share of the time between them.
 func (a *account) checkEpisode(in *api.Incident, e api.IncidentEpisode) {
-	subject := e.Summary[0].Text
-	isNamed := func(to *endpoint) bool {
-		return slices.Contains(claimedEndpoints.FindAllString(subject, -1), to.String())
-	}
+	impact := brief.Text(brief.Line(e.Brief, api.BriefImpact), time.Time.String)
+	subject := e.Brief.Headline + "; " + impact
+	isNamed := func(to *endpoint) bool { return to.isNamedIn(e.Brief.Headline + " " + impact) }
 	isOwn := func(v visit) bool { return e.Counts[v.result()] > 0 && isNamed(v.to) }
 	for _, end := range []time.Time{e.Since, e.Until} {
 		isNear := slices.ContainsFunc(a.harms, func(h harm) bool {
@@ -179,28 +174,16 @@ func (a *account) checkEpisode(in *api.Incident, e api.IncidentEpisode) {
 			a.fail("incident %s: %q begins or ends at %s, without such harm", in.ID, subject, end.Format(time.TimeOnly))
 		}
 	}
-	m := claimedShare.FindStringSubmatch(subject)
-	if m == nil || in.Returns > 0 || strings.Contains(e.Sentence(time.Time.String), "intermittently") {
+	claims := sharesOf(e.Brief.Headline, impact)
+	if claims == nil || in.Returns > 0 || strings.Contains(e.Sentence(time.Time.String), "came and went") {
 		return
 	}
-	number := func(i int) float64 {
-		n, _ := strconv.ParseFloat(m[i], 64) // The pattern has only digits.
-		return n
-	}
-	share := 1.0
-	switch {
-	case m[2] != "":
-		share = number(2) / 100
-	case m[3] != "":
-		share = number(3) / number(4)
-	}
-	const roundingError, edgeRequests, fewRequests = 0.1, 2, 100
+	const roundingError, edgeRequests = 0.1, 2
 	least, most := 1.0, 0.0
-	var widest float64
 	for _, margin := range []time.Duration{-a.blur(), -a.blur() / 2, 0, a.blur() / 2} {
 		var harmed, all float64
 		for _, v := range a.visits {
-			isLeftOut := m[6] != "" && v.call == noCall
+			isLeftOut := claims[0].isOfAdmitted && v.call == noCall
 			if isNamed(v.to) && !isLeftOut && v.at.After(e.Since.Add(-margin)) && v.at.Before(e.Until.Add(margin)) {
 				all++
 				if isOwn(v) {
@@ -208,17 +191,13 @@ func (a *account) checkEpisode(in *api.Incident, e api.IncidentEpisode) {
 				}
 			}
 		}
-		widest = all
 		if all > 0 {
 			least = min(least, harmed/all-roundingError-edgeRequests/all)
 			most = max(most, harmed/all+roundingError+edgeRequests/all)
 		}
 	}
-	if share < least || share > most {
+	if slices.ContainsFunc(claims, func(c toldShare) bool { return c.share < least || c.share > most }) {
 		a.fail("incident %s: %q has another share than %.0f to %.0f %%", in.ID, subject, 100*least, 100*most)
-	}
-	if m[2] != "" && widest < fewRequests {
-		a.fail("incident %s: %q is a percentage of %.0f requests", in.ID, subject, widest)
 	}
 }
 
@@ -270,9 +249,10 @@ func (a *account) isSilenced(e *endpoint, at time.Time) bool {
 	return e == a.scene.silenced && !at.After(a.begin.Add(a.scene.silenceEnd()))
 }
 
-// names reports whether a line names an endpoint of a harm.
+// names reports whether a line names an endpoint of a harm. Its note can name the backend of several instead.
 func (l line) names(h harm) bool {
-	return slices.ContainsFunc(h.visits, func(v visit) bool { return l.has(v.to.String()) })
+	ofBackend := regexp.MustCompile(`endpoints [a-z ]+ at backends? ` + string(h.visits[0].to.backend))
+	return slices.ContainsFunc(h.visits, func(v visit) bool { return l.has(v.to.String()) }) || ofBackend.MatchString(l.note)
 }
 
 // checkIsTold wants a critical line about the endpoints of critical harm, unless one has come and had no end.
@@ -338,10 +318,7 @@ func (a *account) checkPair(first, second harm) {
 	}
 }
 
-var (
-	claimedCounts = regexp.MustCompile(`Affected: ([^.]*)\.`)
-	claimedNumber = regexp.MustCompile(`\d[\d,]*`)
-)
+var claimedCounts = regexp.MustCompile(`(\d+) (?:of \d+ |[a-z]+ requests?)`)
 
 func (a *account) checkLine(l line) {
 	begun := only(a.harms, func(h harm) bool { return h.since.Before(l.at) && l.names(h) })
@@ -365,8 +342,8 @@ func (a *account) checkLine(l line) {
 	}
 	// A return or a late export can add to the incident after its closing.
 	var claimed []int
-	for _, text := range claimedNumber.FindAllString(claimedCounts.FindString(l.text), -1) {
-		n, _ := strconv.Atoi(strings.ReplaceAll(text, ",", "")) // The pattern has only digits and commas.
+	for _, m := range claimedCounts.FindAllStringSubmatch(l.impact, -1) {
+		n, _ := strconv.Atoi(m[1]) // The pattern has only digits.
 		claimed = append(claimed, n)
 	}
 	slices.Sort(claimed)

@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -50,18 +49,21 @@ func (w *team) recordDeploy(backend binnacle.BackendID, version string) {
 	w.backendDeploys = append(w.backendDeploys, backendDeploy{time.Now(), backend, version})
 }
 
-var claimedDeploy = regexp.MustCompile(` Version (\S+) of backend ([a-z]+)\S* was deployed at (\d\d:\d\d) UTC, which may be a coincidence\.`)
+var claimedDeploy = regexp.MustCompile(`Version (\S+) of backend ([a-z]+)\S* was deployed at (\d\d:\d\d) UTC`)
 
-// checkBackendDeploys wants a line to name only a deploy that the harm of its backend has followed. It then takes that
-// sentence out of the lines, so that the other checks do not read its time as that of some harm.
+// checkBackendDeploys wants a line to name only a deploy that the harm of its backend has followed. The line must not
+// show that harm as the earlier one.
 func (r *reading) checkBackendDeploys() {
 	r.checkDeployIsNamed()
-	for i, l := range r.lines {
-		m := claimedDeploy.FindStringSubmatch(l.text)
+	for _, l := range r.lines {
+		m := claimedDeploy.FindStringSubmatch(l.change)
 		if m == nil {
 			continue
 		}
-		r.lines[i].text = strings.Replace(l.text, m[0], "", 1)
+		isOfOneProblem := !l.has("Also: ")
+		if start := claimedTimes.FindStringSubmatch(l.times); start != nil && start[1] < m[3] && isOfOneProblem {
+			r.untrue(l, "dates its harm before the deploy that it names")
+		}
 		at := slices.IndexFunc(r.backendDeploys, func(d backendDeploy) bool { return d.version == m[1] && string(d.backend) == m[2] })
 		if at < 0 || !r.backendDeploys[at].at.Truncate(minute).Equal(l.minute(m[3])) {
 			r.untrue(l, "names a deploy that did not happen then")
@@ -88,7 +90,7 @@ func (r *reading) checkDeployIsNamed() {
 	// Harm that looks usual can be dated before its first request.
 	isPlain := v.status >= http.StatusInternalServerError && !h.looksUsualAtFirst() && !r.hasLostExports(l, h)
 	isEarlier := func(d backendDeploy) bool { return d.backend == v.to.backend && d.at.Before(h.since) }
-	if isPlain && slices.ContainsFunc(r.backendDeploys, isEarlier) && !claimedDeploy.MatchString(l.text) {
+	if isPlain && slices.ContainsFunc(r.backendDeploys, isEarlier) && !claimedDeploy.MatchString(l.change) {
 		r.untrue(l, "does not name the deploy of %s before it", v.to.backend)
 	}
 }

@@ -188,7 +188,7 @@ func (s *parcelService) silence(matcher string) {
 // wantChat compares the states of the lines so far, and wants some words in each. It skips those about origins.
 func (s *parcelService) wantChat(states, words string) {
 	s.t.Helper()
-	lines := slices.DeleteFunc(s.manager.inboxes.read(chatHost), func(l line) bool { return l.state == "ORIGIN" })
+	lines := slices.DeleteFunc(s.manager.inboxes.read(chatHost), func(l line) bool { return l.state == "UPDATE" })
 	var got []string
 	for _, l := range lines {
 		got = append(got, l.state)

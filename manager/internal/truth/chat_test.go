@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -28,8 +29,11 @@ type inboxes struct {
 type line struct {
 	at time.Time
 	// message numbers the message that has the line.
-	message     int
+	message int
+	// text has the title after the state, and all labelled lines.
 	state, text string
+	// These are from a chat. times has the line Since or Time. flaw says what is wrong with the form, if anything.
+	title, impact, change, times, note, flaw string
 	// rule and group are labels, which only a JSON webhook gets.
 	rule, group string
 	// key is that of an event for PagerDuty, whose action is the state.
@@ -37,7 +41,37 @@ type line struct {
 	severity api.Severity
 }
 
-var stateAndText = regexp.MustCompile(`(?m)^\*?([A-Z]{6,})\*? (.*)$`)
+var (
+	stateAndTitle = regexp.MustCompile(`^(?:\S+ )?\*?([A-Z]{6,})\*? (.*)$`)
+	labelAndText  = regexp.MustCompile(`^\*?([A-Z][a-z]+):\*? (.*)$`)
+	labelOrder    = []string{"Impact", "Cause", "Change", "Since", "Time", "Note"}
+)
+
+// readMessage returns a line for each alert in the text of a chat's message.
+func readMessage(text string, message int) (lines []line) {
+	var lastLabel int
+	for row := range strings.SplitSeq(text, "\n") {
+		if m := stateAndTitle.FindStringSubmatch(row); m != nil {
+			lines = append(lines, line{at: time.Now(), message: message, state: m[1], text: m[2], title: m[2]})
+			lastLabel = -1
+			continue
+		}
+		m := labelAndText.FindStringSubmatch(row)
+		if m == nil || len(lines) == 0 {
+			continue
+		}
+		l := &lines[len(lines)-1]
+		if slices.Index(labelOrder, m[1]) <= lastLabel {
+			l.flaw = "has the label " + m[1] + " out of order"
+		}
+		lastLabel = slices.Index(labelOrder, m[1])
+		l.text += ". " + m[1] + ": " + m[2]
+		if field := map[string]*string{"Impact": &l.impact, "Change": &l.change, "Since": &l.times, "Time": &l.times, "Note": &l.note}[m[1]]; field != nil {
+			*field = m[2]
+		}
+	}
+	return lines
+}
 
 // RoundTrip takes a message.
 func (in *inboxes) RoundTrip(req *http.Request) (*http.Response, error) {
@@ -62,9 +96,7 @@ func (in *inboxes) RoundTrip(req *http.Request) (*http.Response, error) {
 	defer in.mu.Unlock()
 	lines := in.lines[req.URL.Host]
 	message := len(lines)
-	for _, m := range stateAndText.FindAllStringSubmatch(body.Text, -1) {
-		lines = append(lines, line{at: time.Now(), message: message, state: m[1], text: m[2]})
-	}
+	lines = append(lines, readMessage(body.Text, message)...)
 	for _, a := range body.Alerts {
 		state := a.Status
 		if state == "firing" {
@@ -117,9 +149,9 @@ func (l line) topic() topic {
 	switch {
 	case l.has("return_error_code"):
 		return ofUsual4xx
-	case l.has("per second before"):
+	case l.has("per second before"), l.has("the gateways kept reporting") && !l.has("Also: "):
 		return ofAbsence
-	case l.has("No gateway"):
+	case l.has("no gateway report"), l.has("gateways report again"):
 		return ofSilence
 	case claimedRestarts.MatchString(l.text):
 		return ofCrashLoop
@@ -130,17 +162,48 @@ func (l line) topic() topic {
 }
 
 var (
-	// claimedTimes matches the start and the end in a sentence. The time of a deploy follows another verb.
-	claimedTimes    = regexp.MustCompile(`(?:since|from|at|until) (\d\d:\d\d) UTC(?: to (\d\d:\d\d) UTC)?`)
-	claimedLength   = regexp.MustCompile(`It lasted (\w+)`)
-	claimedRequests = regexp.MustCompile(`Affected: (?:about )?([\d,]+) (?:\w+ )?request`)
-	claimedPercent  = regexp.MustCompile(`(About|At least) (\d+) % of`)
-	claimedPart     = regexp.MustCompile(`(\d+) of (\d+) (?:admitted )?requests`)
-	claimedRestarts = regexp.MustCompile(`crash loop|restarted .*times|kept restarting|restarted again`)
-	presentTense    = regexp.MustCompile(`\b(have|has|is|are|does|take|shows?|begins?|refuses|says|waits|fails?)\b`)
-	// ofThePresent matches what a closing may say in the present tense: a quoted alert, and why it is no recovery.
-	ofThePresent = regexp.MustCompile(`“.*”|(No request has come|It has not recovered|Too few requests have|The \w+ have not returned|Its gateways no longer)[^.]*\.|may not have seen|The endpoints are`)
+	claimedTimes    = regexp.MustCompile(`(\d\d:\d\d) UTC(?: to (\d\d:\d\d) UTC)?`)
+	claimedLength   = regexp.MustCompile(`after (\d\w+)`)
+	claimedRequests = regexp.MustCompile(`^(?:about |at least )?(\d+) `)
+	claimedPart     = regexp.MustCompile(`^(\d+) of (\d+) `)
+	claimedRestarts = regexp.MustCompile(`crash loop|restarted .*times|ke(pt|eps) restarting|without restarts`)
+	claimedQuantity = regexp.MustCompile(`(?:^|: )(?:(about|at least) (\d+) % of|(half) of|(?:nearly )?all) (admitted )?requests`)
+	claimedEndpoint = regexp.MustCompile(`(GET|POST) /[^ ,.:]*(:\w+)?`)
 )
+
+// A toldShare is the share that a headline or an impact gives.
+type toldShare struct {
+	share                      float64
+	isLowerBound, isOfAdmitted bool
+}
+
+// sharesOf returns the shares in a headline and its impact.
+func sharesOf(headline, impact string) (claims []toldShare) {
+	number := func(digits string) float64 {
+		n, _ := strconv.ParseFloat(digits, 64) // The patterns have only digits.
+		return n
+	}
+	var isOfAdmitted bool
+	if m := claimedQuantity.FindStringSubmatch(headline); m != nil {
+		isOfAdmitted = m[4] != ""
+		c := toldShare{1, m[1] == "at least", isOfAdmitted}
+		if m[2] != "" {
+			c.share = number(m[2]) / 100
+		} else if m[3] != "" {
+			c.share = 0.5
+		}
+		claims = append(claims, c)
+	}
+	if m := claimedPart.FindStringSubmatch(impact); m != nil {
+		claims = append(claims, toldShare{share: number(m[1]) / number(m[2]), isOfAdmitted: isOfAdmitted})
+	}
+	return claims
+}
+
+// isNamedIn reports whether a text has an endpoint.
+func (e *endpoint) isNamedIn(text string) bool {
+	return slices.Contains(claimedEndpoint.FindAllString(text, -1), e.String())
+}
 
 // minute returns the start of the minute that a line of the same day names.
 func (l line) minute(clock string) time.Time {

@@ -123,7 +123,7 @@ func TestACopySpeaksForNobody(t *testing.T) {
 		c.failBilling(3 * time.Minute)
 		drill.wantSilence("in an outage")
 
-		// The team tries staging against the copy, and restarts that.
+		// The team tries a healthy staging against the copy, and restarts that.
 		c.staging.reportTo(drill.manager)
 		drill.stop()
 		drill.start()

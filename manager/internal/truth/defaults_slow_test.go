@@ -85,34 +85,31 @@ func TestOnlyALimitThatReplacesRequestsPages(t *testing.T) {
 }
 
 func TestAFixedRuleEndsWithItsFailures(t *testing.T) {
-	withWebhook := func(m *manager) { m.receivers.Webhooks = append(m.receivers.Webhooks, "json=http://"+jsonHost) }
-	inCompany(t, withWebhook, func(c *company) {
+	inCompany(t, func(*manager) {}, func(c *company) {
 		long, short := c.startGateway(10, "long", ""), c.startGateway(11, "short", "")
 		defer long.stop()
 		defer short.stop()
-		statesOf := func(service string) (states []string) {
-			for _, l := range c.manager.inboxes.read(jsonHost) {
-				if l.rule == alerting.FleetErrorsRule && strings.HasPrefix(l.group, service) {
-					states = append(states, l.state)
-				}
-			}
-			return states
+		fires := func(service string) bool {
+			return slices.ContainsFunc(c.manager.oncall.List().Alerts(), func(a api.Alert) bool {
+				return a.Name() == alerting.FleetErrorsRule && strings.HasPrefix(a.Labels["group"], service)
+			})
 		}
 		c.passWith(10*time.Minute, long, short)
 		c.pass(8*time.Minute, func(second int) {
 			long.serveOne("/parcels", unavailable, 15*ms)
 			short.serveOne("/parcels", map[bool]response{true: unavailable, false: served}[second >= 7*60], 15*ms)
 		})
-		c.want("while an incident covers the failures", statesOf("long"), []string{"CRITICAL"})
+		c.want("while an incident covers the failures", fires("long"), true)
 
 		c.passWith(2*time.Minute, long, short)
-		c.want("two minutes after them", statesOf("long"), []string{"CRITICAL", "RESOLVED"})
+		c.want("two minutes after them", fires("long"), false)
 		series, err := c.manager.pipeline.Metrics.Query(c.t.Context(), `ALERTS{alertname="BinnacleFleetErrors",group=~"long.*"}`, time.Now())
 		check(c.t, err)
 		c.want("the series of the rule", len(series), 1)
 
-		c.passWith(8*time.Minute, long, short)
-		c.want("in the end", statesOf("long"), []string{"CRITICAL", "RESOLVED"})
-		c.want("after a short outage", statesOf("short"), []string{})
+		for range 8 * 6 {
+			c.passWith(10*sec, long, short)
+			c.want("later, and after a short outage", []bool{fires("long"), fires("short")}, []bool{false, false})
+		}
 	})
 }

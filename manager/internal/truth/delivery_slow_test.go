@@ -158,16 +158,22 @@ func playDeliveries(t *testing.T, rng *rand.Rand) {
 		c.serveFor(4*time.Minute, gateways...)
 
 		// unreached has the receivers that are owed an outage which no other can take.
-		called, unreached := map[*standIn]bool{}, map[*standIn]bool{}
+		// paging has those among them that are owed one of an environment which a pager takes, or all without a pager.
+		called, unreached, paging := map[*standIn]bool{}, map[*standIn]bool{}, map[*standIn]bool{}
+		pagers := only(n.standIns, func(s *standIn) bool { return s.format == "pagerduty" || s.format == "json" })
 		for _, p := range failing {
 			selecting := only(n.standIns, func(s *standIn) bool { return selects(settings[s], p) })
 			isTaken := slices.ContainsFunc(selecting, func(s *standIn) bool { return !s.isRemoved })
+			isSpared := len(pagers) > 0 && !slices.ContainsFunc(pagers, func(s *standIn) bool {
+				return selects(api.ReceiverSettings{Environments: settings[s].Environments}, p)
+			})
 			for _, s := range selecting {
 				called[s], unreached[s] = true, unreached[s] || !isTaken
+				paging[s] = paging[s] || (!isTaken && !isSpared)
 				c.want(s.name+" hears of "+p.name(), slices.Contains(statesOf(s.heard(p.name())), "CRITICAL"), !s.isRemoved)
 			}
 		}
-		isUnreached := slices.Contains(slices.Collect(maps.Values(unreached)), true)
+		isUnreached := slices.Contains(slices.Collect(maps.Values(paging)), true)
 		isBlocked := !slices.ContainsFunc(n.standIns, func(s *standIn) bool { return !s.isRemoved })
 		beats := n.beatsIn(began.Add(3*time.Minute), ended)
 		if isUnreached && beats > 0 || !isUnreached && beats < 5 {
@@ -182,7 +188,7 @@ func playDeliveries(t *testing.T, rng *rand.Rand) {
 				}
 			}
 			for _, dead := range only(n.standIns, func(s *standIn) bool { return s.isRemoved && called[s] }) {
-				checkWordOfReceiver(c, s, dead, unreached[dead])
+				checkWordOfReceiver(c, s, dead, paging[dead] || (unreached[dead] && !slices.Contains(pagers, s)))
 			}
 			c.want("the faults of "+s.name, s.faults, []string{})
 		}

@@ -64,7 +64,7 @@ func TestAMarkHoldsOnlyInItsEnvironment(t *testing.T) {
 	})
 }
 
-// The fixed rules fire for programs beside an incident.
+// The fixed rules fire in the API beside an incident.
 func TestNoProgramIsPagedUntilHarmSpreads(t *testing.T) {
 	inCompany(t, withJSONWebhook, func(c *company) {
 		g := c.startGateway(10, "store", "")
@@ -83,8 +83,8 @@ func TestNoProgramIsPagedUntilHarmSpreads(t *testing.T) {
 			return only(rules, func(text string) bool { return strings.Contains(text, "store") || strings.Contains(text, "offers") })
 		}
 		c.want("the critical alerts", critical(), []string{})
-		c.want("the fixed rule", slices.ContainsFunc(c.manager.inboxes.read(jsonHost), func(l line) bool {
-			return l.rule == alerting.FleetErrorsRule && l.group == "store" && l.state == "WARNING"
+		c.want("the fixed rule", slices.ContainsFunc(c.manager.oncall.List().Alerts(), func(a api.Alert) bool {
+			return a.Name() == alerting.FleetErrorsRule && a.Labels["group"] == "store" && a.Severity() == api.Warning
 		}), true)
 		c.want("the chat", c.statesAt(chatHost, "store"), []string{"WARNING"})
 
@@ -207,5 +207,16 @@ func TestBurnsAndStrangersIgnoreMarks(t *testing.T) {
 		c.want("the burn", []any{in.Severity, in.Marked, in.CriticalBecause != ""}, []any{api.Critical, api.MarkEffect{}, true})
 		c.want("the flood", slices.Contains(c.statesAt(chatHost, "flooded"), "CRITICAL"), false)
 		c.want("the scanner", c.statesAt(chatHost, "scanned"), []string(nil))
+	})
+}
+
+func TestAWarningThatAMarkIsAboutToRaiseIsOneMessage(t *testing.T) {
+	const seed = 245 // Rejections at a vital endpoint are found after 48 s.
+
+	setup, s := drawMarked(seed)
+	readChat(t, seed, setup, s, func(r *reading) {
+		if got := statesOf(r.lines); !slices.Equal(got, []string{"CRITICAL", "RESOLVED"}) {
+			r.fail("got the messages %q; want no warning", got)
+		}
 	})
 }

@@ -67,6 +67,7 @@ func readChat(t *testing.T, seed uint64, setup teamSetup, s scene, check func(*r
 		s.addTo(w)
 		w.run()
 		r := &reading{team: w, harms: w.harms(), lines: w.manager.inboxes.read(chatHost)}
+		r.checkForm()
 		r.checkBackendDeploys()
 		check(r)
 		for _, fault := range r.faults {
@@ -90,6 +91,29 @@ type reading struct {
 
 func (r *reading) fail(format string, args ...any) {
 	r.faults = append(r.faults, fmt.Sprintf(format, args...))
+}
+
+// checkForm wants a title that a lock screen shows, a time, and nothing that only the authors of the manager know.
+func (r *reading) checkForm() {
+	// A title should have about 90 characters. That of a closing without a recovery quotes another one.
+	const longestTitle = 130
+
+	for _, l := range r.lines {
+		sentences := strings.Split(l.text, ". ")
+		slices.Sort(sentences)
+		switch {
+		case l.flaw != "":
+			r.untrue(l, "%s", l.flaw)
+		case len([]rune(l.state+l.title)) > longestTitle && l.state != "CLOSED" && l.topic() != ofDisk:
+			r.untrue(l, "has a title of over %d characters", longestTitle)
+		case l.times == "":
+			r.untrue(l, "has no time")
+		case l.has("--"), l.has("episode"), l.has("client error"):
+			r.untrue(l, "has a flag or a word that is not of the trade")
+		case len(slices.Compact(sentences)) < len(sentences):
+			r.untrue(l, "repeats itself")
+		}
+	}
 }
 
 func (r *reading) print() {
@@ -187,11 +211,11 @@ func (r *reading) checkLine(l line, c *conversation, harms []harm) {
 		return
 	}
 	last := harms[len(harms)-1]
-	isNews := l.has("New episode") || l.has("Escalated")
+	isNews := l.has("new problem:") || l.has("escalated:")
 	switch {
 	case l.isEnd():
 		r.checkEnd(l, harms)
-	case l != c.first && !isNews, l.has("Escalated") && !c.critical.IsZero():
+	case l != c.first && !isNews, l.has("escalated:") && !c.critical.IsZero():
 		r.untrue(l, "repeats what was told")
 	case l.state == "CRITICAL" && !c.critical.IsZero() && l.at.Sub(last.until) > r.reportingDelay():
 		r.untrue(l, "is about harm that is over, and that was told")
@@ -225,9 +249,6 @@ func (r *reading) hasLostExports(l line, h harm) bool {
 
 // checkEnd wants RESOLVED only after a recovery. What a gateway has not exported yet cannot be known.
 func (r *reading) checkEnd(l line, harms []harm) {
-	if verb := presentTense.FindString(ofThePresent.ReplaceAllString(l.text, "")); verb != "" {
-		r.untrue(l, "has %q in the present tense", verb)
-	}
 	for _, h := range harms {
 		if h.since.Before(l.at.Add(-2*r.period)) && h.until.After(l.at) {
 			r.untrue(l, "comes during %s in %v", h.topic, h.period)
@@ -271,16 +292,14 @@ func (r *reading) checkTimes(l line, harms []harm) {
 		minute := l.minute(claimed)
 		return actual.After(minute.Add(-slack)) && actual.Before(minute.Add(time.Minute+slack))
 	}
-	m := claimedTimes.FindStringSubmatch(l.text)
-	if m == nil {
-		r.untrue(l, "has no time")
+	times := claimedTimes.FindAllStringSubmatch(l.times+" "+l.note, -1)
+	if times == nil { // checkForm reports that.
 		return
 	}
-	// A sentence about several stretches has to say so.
-	first := last
-	times := claimedTimes.FindAllStringSubmatch(l.text, -1)
+	// A message about several stretches has to say so.
+	m, first := times[0], last
 	beginsWithFirst := func(m []string) bool { return isWithin(m[1], harms[0].since) }
-	if (len(times) > 1 && slices.ContainsFunc(times, beginsWithFirst)) || l.has("intermittently") {
+	if (len(times) > 1 && slices.ContainsFunc(times, beginsWithFirst)) || l.has("came and went") {
 		first = harms[0]
 	}
 	if !slices.ContainsFunc(times, func(m []string) bool { return isWithin(m[1], first.since) }) {
@@ -292,8 +311,8 @@ func (r *reading) checkTimes(l line, harms []harm) {
 	if m[2] != "" && !slices.ContainsFunc(times, func(m []string) bool { return isWithin(m[2], last.until) }) {
 		r.untrue(l, "has another end than %v", last.period)
 	}
-	lasted := claimedLength.FindStringSubmatch(l.text)
-	if l.has("Affected so far") { // The incident goes on, so it has no length yet.
+	lasted := claimedLength.FindStringSubmatch(l.title)
+	if l.has("Still: ") { // The incident goes on, so it has no length yet.
 		return
 	}
 	if lasted == nil {
@@ -311,12 +330,12 @@ func (r *reading) checkTimes(l line, harms []harm) {
 
 // checkCount wants all harmed requests. Those that usually get the same response can be among them.
 func (r *reading) checkCount(l line, p period, h harm) {
-	m := claimedRequests.FindStringSubmatch(l.text)
+	m := claimedRequests.FindStringSubmatch(l.impact)
 	if m == nil {
 		r.untrue(l, "does not count the requests")
 		return
 	}
-	got, _ := strconv.Atoi(strings.ReplaceAll(m[1], ",", "")) // The pattern has only digits and commas.
+	got, _ := strconv.Atoi(m[1]) // The pattern has only digits.
 	var least, most int
 	for _, v := range r.visits {
 		isNear := v.at.After(p.since.Add(-r.slack(h))) && v.at.Before(p.until.Add(r.slack(h)))
@@ -337,7 +356,7 @@ func (r *reading) checkCount(l line, p period, h harm) {
 	if h.visits[0].status < http.StatusInternalServerError {
 		least -= r.unnoticed(h)
 	}
-	if l.has("Affected: about") && h.visits[0].status >= http.StatusInternalServerError {
+	if strings.HasPrefix(l.impact, "about") && h.visits[0].status >= http.StatusInternalServerError {
 		r.untrue(l, "estimates failed requests that the store has")
 	}
 	if got < least || got > most {
@@ -362,10 +381,10 @@ func (r *reading) checkWords(l line, h harm) {
 	case v.response == lockedOut:
 		verb = "rejected"
 	case v.status < http.StatusInternalServerError:
-		verb = "client errors"
+		verb = "refused"
 	}
-	for _, word := range []string{"failed", "rejected", "client errors"} {
-		if l.has(word) != (word == verb) {
+	for _, word := range []string{"failed", "rejected", "refused"} {
+		if strings.Contains(l.impact, word) != (word == verb) {
 			r.untrue(l, "does not say that clients got status %d", v.status)
 		}
 	}
@@ -375,26 +394,33 @@ func (r *reading) checkWords(l line, h harm) {
 	if l.has("only on") {
 		r.untrue(l, "blames a replica, although all have had the fault")
 	}
-	r.checkShare(l, h)
+	r.checkUsual(l, h)
+	for _, c := range sharesOf(l.title, l.impact) {
+		r.checkShare(l, h, c)
+	}
+}
+
+// checkUsual wants a usual share only where the clients' log has one.
+func (r *reading) checkUsual(l line, h harm) {
+	// The first export of some harm can be taken for the time before it.
+	const strays = 2
+
+	usually, _ := r.countNamed(l, h, period{h.since.Add(-minute - r.slack(h)), h.since.Add(-r.slack(h))})
+	ever, _ := r.countNamed(l, h, period{r.visits[0].at, h.since.Add(-precision)})
+	switch {
+	case (l.has("usually none") || l.has("none just before")) && usually > strays && h.since.Equal(r.harms[0].since):
+		r.untrue(l, "says that none usually fail; %.0f have in a minute before", usually)
+	case l.has("usually about") && ever == 0:
+		r.untrue(l, "has a usual share, although no request had that status before")
+	}
 }
 
 // checkShare holds the share of a line against the requests to the endpoints that it names, from the first harmed one
 // on. The line can have read them up to any time since its exports were due.
-func (r *reading) checkShare(l line, h harm) {
+func (r *reading) checkShare(l line, h harm, c toldShare) {
 	// A share is rounded to 5 %, and a few requests at its ends can be counted in or out.
 	const roundingError, edgeRequests = 0.1, 2
 
-	share, isLowerBound := 1.0, false
-	if m := claimedPercent.FindStringSubmatch(l.text); m != nil {
-		isLowerBound = m[1] == "At least"
-		percent, _ := strconv.ParseFloat(m[2], 64) // The pattern has only digits.
-		share = percent / 100
-	}
-	if m := claimedPart.FindStringSubmatch(l.text); m != nil { // Its requests are those of whole exports.
-		harmed, _ := strconv.ParseFloat(m[1], 64)
-		all, _ := strconv.ParseFloat(m[2], 64)
-		share, isLowerBound = harmed/all, true
-	}
 	least, most := 1.0, 0.0
 	for until := l.at.Add(-r.reportingDelay()); !until.After(l.at); until = until.Add(sec) {
 		p := period{h.since.Add(-precision), timerange.Earlier(until, h.until)}
@@ -404,12 +430,12 @@ func (r *reading) checkShare(l line, h harm) {
 		}
 		allowed := roundingError + edgeRequests/all
 		most = max(most, harmed/all+allowed)
-		if isLowerBound { // The exports at both ends also have the time around the harm.
+		if c.isLowerBound { // The exports at both ends also have the time around the harm.
 			_, all = r.countNamed(l, h, period{p.since.Add(-r.period - step), p.until.Add(r.period + step)})
 		}
 		least = min(least, harmed/all-allowed)
 	}
-	if share < least || share > most {
+	if c.share < least || c.share > most {
 		r.untrue(l, "has another share than %.0f to %.0f %%", 100*least, 100*most)
 	}
 }
@@ -419,7 +445,7 @@ func (r *reading) countNamed(l line, h harm, p period) (harmed, all float64) {
 	first, _ := slices.BinarySearchFunc(r.visits, p.since, func(v visit, t time.Time) int { return v.at.Compare(t) })
 	isNamed := map[*endpoint]bool{}
 	for _, e := range []*endpoint{products, getCart, postCart, checkout} {
-		isNamed[e] = l.has(e.String()+" ") || l.has(e.String()+",") || l.has(e.String()+".")
+		isNamed[e] = e.isNamedIn(l.title + " " + l.impact)
 	}
 	for _, v := range r.visits[first:] {
 		if v.at.After(p.until) {
@@ -446,7 +472,7 @@ func (r *reading) checkUsual4xx(l line, c *conversation) {
 func (r *reading) checkAbsence(l line) {
 	isDown := slices.ContainsFunc(r.harms, func(h harm) bool { return h.topic == ofSilence && h.since.Before(l.at) })
 	switch {
-	case isDown && l.has("still reporting"):
+	case isDown && l.has("kept reporting"):
 		r.untrue(l, "says that gateways report which were down")
 	case !isDown && r.leaves == 0:
 		r.untrue(l, "tells of requests that have arrived")

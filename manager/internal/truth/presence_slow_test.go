@@ -88,7 +88,7 @@ func TestAFullDiskIsAGapOfItsOwn(t *testing.T) {
 				c.manager.freeBytes.Store(0)
 				c.staging.link.cuts.Add(1)
 				c.failBilling(3 * time.Minute)
-				for _, want := range []string{"billing", "No gateway"} {
+				for _, want := range []string{"billing", "no gateway"} {
 					if lines := c.manager.inboxes.read(chatHost); !slices.ContainsFunc(lines, func(l line) bool { return l.has(want) }) {
 						c.t.Errorf("got %v on a full disk; want a line with %q", lines, want)
 					}

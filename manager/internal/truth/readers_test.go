@@ -253,14 +253,14 @@ func (c *comparison) incidents() {
 			if strings.Contains(sentence, ", only ") && len(c.spared) == 0 {
 				c.differs("got %q; want no node or revision to be blamed, because the backend has failed for all", sentence)
 			}
-			if strings.Contains(sentence, "service "+stockService) {
+			if e.Brief.Service == stockService {
 				right.least += q.answer(c.log, period{e.Since.Truncate(step), cmp.Or(e.Until, c.whole.until)})[stock].least
 			} else {
 				c.compareOutage(period{e.Since, e.Until}, sentence)
 			}
 		}
 	}
-	isOfNodes := func(title string) bool { return !strings.Contains(title, "in service "+stockService+" failed") }
+	isOfNodes := func(title string) bool { return !strings.HasPrefix(title, stockService+":") }
 	if !slices.ContainsFunc(titles, func(title string) bool { return isOfNodes(title) && strings.Contains(title, c.told) }) {
 		c.differs("got %q; want one with %q", titles, c.told)
 	}

@@ -145,7 +145,7 @@ var regressions = []struct {
 	{"a steady delay looks like a clock", 1, []trouble{backlog{at: 139 * sec, growing: 120 * sec}}},
 	{"the whole outage arrives late", 1, []trouble{
 		refusingManager{at: 340500 * ms, lasting: 150 * sec},
-		toldAs("All requests to DELETE /v1/orders/items/{id} in group default failed"),
+		toldAs("default: all requests to DELETE /v1/orders/items/{id} failed"),
 	}},
 	{"the whole outage arrives within one round", 5003, []trouble{refusingManager{at: 326263 * ms, lasting: 110 * sec}}},
 	{"a slow manager takes a long spool", 5048, []trouble{
@@ -233,7 +233,7 @@ var regressions = []struct {
 		spool{node: 0, at: 330500 * ms, lasting: 110 * sec},
 		spool{node: 1, at: 330500 * ms, lasting: 150 * sec},
 		spool{node: 2, at: 330500 * ms, lasting: 190 * sec},
-		toldAs("All requests to"),
+		toldAs("all requests to"),
 	}},
 	{"one slow spool reaches the outage before the others", 1, []trouble{
 		fastExports{interval: 2 * sec},
@@ -253,7 +253,7 @@ var regressions = []struct {
 		spool{node: 2, at: 255224 * ms, lasting: 110 * sec},
 		refusingManager{at: 160523 * ms, lasting: 110 * sec},
 		timing{midnight: 250 * sec, stockPhase: 1791 * ms, replicaLag: 1 * sec},
-		toldAs("All requests to"),
+		toldAs("all requests to"),
 	}},
 	{"the outage of one node arrives late", 1, []trouble{
 		spares{0, 2},
@@ -280,7 +280,7 @@ var regressions = []struct {
 	{"a short outage lies within a long spool", 1, []trouble{
 		shortOutage{lasting: 30 * sec},
 		refusingManager{at: 60500 * ms, lasting: 450 * sec},
-		toldAs("All requests to"),
+		toldAs("all requests to"),
 	}},
 	{"one node has reported only the time after the outage", 1000187, []trouble{
 		spool{node: 0, at: 280500 * ms, lasting: 110 * sec},
@@ -289,7 +289,7 @@ var regressions = []struct {
 		slowManager{response: 2 * sec},
 		shortOutage{lasting: 30 * sec},
 		timing{midnight: 380 * sec, stockPhase: 3469 * ms, replicaLag: 1 * sec},
-		toldAs("All requests to"),
+		toldAs("all requests to"),
 	}},
 	{"a node is cut off just after its first failures", 1000260, []trouble{
 		spares{0, 2},

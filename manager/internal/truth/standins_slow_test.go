@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"mime"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -82,6 +83,14 @@ func readCard(_ *http.Request, body []byte) string {
 	return text.String()
 }
 
+func readTopic(r *http.Request, body []byte) string {
+	title, err := new(mime.WordDecoder).DecodeHeader(r.Header.Get("X-Title"))
+	if err != nil {
+		return ""
+	}
+	return title + "\n" + string(body)
+}
+
 var kinds = map[string]kind{
 	"slack": {
 		url: "https://hooks.slack.com/services/T0/NAME/s3cret", read: field("text"), maxLength: 40_000,
@@ -114,7 +123,7 @@ var kinds = map[string]kind{
 		removed:   answer{403, `{"error":{"code":403,"message":"The caller does not have permission","status":"PERMISSION_DENIED"}}`}, reason: "not have permission",
 	},
 	"ntfy": {
-		url: "https://ntfy.sh/NAME-s3cret", read: func(_ *http.Request, body []byte) string { return string(body) }, maxLength: 4096,
+		url: "https://ntfy.sh/NAME-s3cret", read: readTopic, maxLength: 4096,
 		taken: answer{200, `{"id":"a1","event":"message"}`}, invalid: answer{400, `{"code":40014,"http":400,"error":"invalid request"}`},
 		throttled: answer{429, `{"code":42901,"http":429,"error":"limit reached: too many requests","link":"https://ntfy.sh/docs/publish/#limitations"}`},
 		removed:   answer{403, `{"code":40301,"http":403,"error":"forbidden","link":"https://ntfy.sh/docs/publish/#authentication"}`}, reason: ": forbidden",
@@ -185,9 +194,7 @@ func (s *standIn) serve(r *http.Request) answer {
 		return k.invalid
 	}
 	plain := strings.NewReplacer("*", "", `\`, "").Replace(text)
-	for _, m := range stateAndText.FindAllStringSubmatch(plain, -1) {
-		s.lines = append(s.lines, line{at: time.Now(), state: m[1], text: m[2]})
-	}
+	s.lines = append(s.lines, readMessage(plain, 0)...)
 	return k.taken
 }
 

@@ -219,7 +219,7 @@ func TestTracesShowTheDeploysOfBackends(t *testing.T) {
 		w.broken["production billing"] = true
 		w.serve(minute)
 		d := w.deploys()[1]
-		want := "Version 2.0 of backend billing was deployed at " + d.Started.UTC().Format("15:04") + " UTC, which may be a coincidence."
+		want := "Version 2.0 of backend billing was deployed at " + d.Started.UTC().Format("15:04") + " UTC, which may be a coincidence"
 		if l := w.firstLine("GET /billing", began); !l.has(want) {
 			t.Errorf("got the line %v; want it to say %q", l, want)
 		}

@@ -1,4 +1,4 @@
-// The forms of the heartbeat and of the address for links.
+// The forms of the heartbeat, of the address for links, and of the time zone.
 
 import type { ComponentChildren } from "preact";
 import type { Action } from "../actions";
@@ -35,6 +35,23 @@ export function Links({ store, settings }: Props) {
       removal={settings.page_url ? { page_url: "" } : undefined}
     >
       <Input of={form.field("url")} label="The address at which your phone reaches this page" check={webAddress} />
+    </Setting>
+  );
+}
+
+export function TimeZone({ store, settings }: Props) {
+  const values = { zone: settings.time_zone ?? new Intl.DateTimeFormat().resolvedOptions().timeZone };
+  const form = useForm(store, "time-zone", { values, version: versionOf(settings) }, { isStanding: true });
+  return (
+    <Setting
+      {...{ store, settings, form }}
+      title="Times in messages"
+      flag={undefined}
+      state={`Messages have their times in ${settings.time_zone ?? "UTC"}.`}
+      change={{ time_zone: form.value.zone.trim() }}
+      removal={settings.time_zone ? { time_zone: "" } : undefined}
+    >
+      <Input of={form.field("zone")} label="The time zone of your team" example="Europe/Berlin" />
     </Setting>
   );
 }
@@ -90,9 +107,10 @@ interface SettingProps extends Omit<Props, "now">, Pick<FormProps, "form" | "tit
 }
 
 /** Reports whether settings show a change. Of the heartbeat's URL, they have only the host. */
-function shows(s: AlertSettings, { page_url, heartbeat_url = "" }: AlertSettingsChange): boolean {
+function shows(s: AlertSettings, { page_url, time_zone, heartbeat_url = "" }: AlertSettingsChange): boolean {
   const bare = (url = ""): string => url.replace(/\/+$/, "");
   if (page_url !== undefined) return bare(s.page_url) === bare(page_url);
+  if (time_zone !== undefined) return (s.time_zone ?? "") === time_zone;
   return s.heartbeat_host ? heartbeat_url.includes(s.heartbeat_host) : heartbeat_url === "";
 }
 

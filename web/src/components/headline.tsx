@@ -11,7 +11,8 @@ import { ALL_SERVICES } from "../search";
 import { toneOfService, verdictOf } from "../services";
 import { managerNow, type Store, useData, useStore } from "../store";
 import { Attention, isCritical, needsAction, Notes } from "./attention";
-import { Example, IncidentList, Phrases } from "./incidents";
+import { Phrases } from "./brief";
+import { Example, IncidentList } from "./incidents";
 import { Shape } from "./marks";
 import { Services } from "./services";
 

@@ -13,22 +13,10 @@ import { around, incidentHref, type Window, windowLabel } from "../routes";
 import type { Search } from "../search";
 import { managerNow, type Store, useData, useNow, useStore, useWindow } from "../store";
 import { Pending } from "./act";
+import { BriefLines, headlineOf, Phrases, plainLine, startOf } from "./brief";
 import { CountLink } from "./harmcount";
 import { Shape, Time } from "./marks";
 import { UserLinks } from "./userlinks";
-
-export function Phrases({ phrases, now, link = (href) => href }: { phrases: readonly Phrase[]; now: number; link?: (href: string) => string }) {
-  return (
-    <>
-      {phrases.map((p, i) => {
-        const at = parseTime(p.time);
-        const text = at === undefined ? p.text?.replaceAll(" %", "\u00a0%") : when(at, now);
-        const tone = p.severity && `tone-${TONES[p.severity]}`;
-        return p.link ? <a key={i} href={link(p.link)} class={tone}>{text}</a> : <span key={i} class={tone}>{text}</span>;
-      })}
-    </>
-  );
-}
 
 export const sentenceOf = (i: Incident): Phrase[] => [...(i.summary ?? []), ...(i.change ?? [])];
 
@@ -63,19 +51,7 @@ function Status({ incident: i, now }: { incident: Incident; now: number }) {
   return <span><Shape tone={TONES[i.severity]} /> {i.severity}<small>{handling}{worst !== i.severity && `, was ${worst}`}</small></span>;
 }
 
-/** The origin, and the change before the start. The card is a link, so they have none. */
-function Findings({ incident, now }: { incident: Incident; now: number }) {
-  const plain = (phrases: readonly Phrase[] = []): Phrase[] => phrases.map(({ link: _link, severity: _severity, ...p }) => p);
-  const [found, change] = [plain(incident.card?.findings), plain(incident.change)];
-  if (found.length + change.length === 0) return null;
-  return (
-    <span class="findings" data-testid="findings">
-      <b><Phrases phrases={found} now={now} /></b><Phrases phrases={change} now={now} />
-    </span>
-  );
-}
-
-/** Incidents as rows, each a link to its page. cards adds what was found out about each. */
+/** Incidents as rows, each a link to its page. cards adds the lines of its brief. */
 export function IncidentList({ store, incidents, cards }: { store: Store; incidents: readonly Incident[]; cards?: boolean }) {
   const now = managerNow(store.state, useNow());
   return (
@@ -83,11 +59,11 @@ export function IncidentList({ store, incidents, cards }: { store: Store; incide
       {incidents.map((i) => (
         <li key={i.key + i.since}>
           <a href={incidentHref(i)} class={i.until ? undefined : `lasts lasts-${TONES[i.severity]}`} data-testid="incident">
-            <span><span class="ended">{i.card && ENDINGS[i.card.state]}</span><strong>{i.title}</strong><small>{i.card?.cause}</small>{i.card?.earlier && <small>{i.card.earlier}</small>}</span>
+            <span><span class="ended">{i.card && ENDINGS[i.card.state]}</span><strong>{headlineOf(i)}</strong>{!cards && <small><Phrases phrases={plainLine(i, "Cause")} now={now} /></small>}{i.card?.earlier && <small>{i.card.earlier}</small>}</span>
             <Status incident={i} now={now} />
-            <span>{lasted(i, now)}<small>{i.until ? "from" : "since"} <Time at={parseTime(i.since)} now={now} /></small></span>
-            <span>{i.card?.harm?.who}<small data-testid="affected">{i.card?.harm?.requests}</small></span>
-            {cards && <Findings incident={i} now={now} />}
+            <span>{lasted(i, now)}<small>{i.until ? "from" : "since"} <Time at={startOf(i)} now={now} /></small></span>
+            <span>{i.card?.harm?.who}{!cards && <small data-testid="affected">{i.card?.harm?.requests}</small>}</span>
+            {cards && <BriefLines incident={i} now={now} />}
           </a>
         </li>
       ))}

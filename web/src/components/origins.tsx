@@ -11,7 +11,7 @@ interface Shared {
 }
 
 export function Origins({ origins, ...shared }: Shared & { origins: readonly IncidentOrigin[] }) {
-  const title = origins.every((o) => o.doubt) ? "Where the traces end" : origins.every((o) => o.doubt || o.waits) ? "Where requests wait" : "Origin";
+  const title = origins.every((o) => o.doubt) ? "Where the traces end" : origins.every((o) => o.doubt || o.waits) ? "Where requests wait" : "Root cause";
   return (
     <section aria-label={title}>
       <header class="bar"><h2>{title}</h2></header>

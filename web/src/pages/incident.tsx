@@ -6,12 +6,13 @@ import { acknowledge, type Action, addNote, declareUsual, unacknowledge } from "
 import type { Incident, IncidentDetail, IncidentEpisode, TimelineEntry } from "../api";
 import { versionOf } from "../client";
 import { Act, Pending, Progress } from "../components/act";
+import { BriefLines, headlineOf, Phrases, startOf } from "../components/brief";
 import { useAnswer } from "../components/course";
 import { ExampleRequest } from "../components/examplerequest";
 import { Fact, Facts, Gone } from "../components/facts";
 import { CountLink } from "../components/harmcount";
 import { IncidentCharts } from "../components/incidentchart";
-import { ENDINGS, lasted, Phrases, sentenceOf, timeOf } from "../components/incidents";
+import { ENDINGS, lasted, timeOf } from "../components/incidents";
 import { Shape, Time } from "../components/marks";
 import { Origins } from "../components/origins";
 import { ProgramLink } from "../components/programlink";
@@ -50,7 +51,7 @@ function Report({ store, incident, now }: { store: Store; incident: IncidentDeta
   const question = questionAbout(incident);
   const traffic = useAnswer(store, question);
   const i = atMomentOf(traffic.body, incident);
-  const [since = now, until] = [parseTime(i.since), parseTime(i.until)];
+  const [since = now, until] = [startOf(i), parseTime(i.until)];
   const [scope, time] = [scopeOfGroups(i.groups), timeOf(i, now)];
   const then = (href: string): string => within(href, scope, time);
   const listed = useScope(store);
@@ -61,9 +62,9 @@ function Report({ store, incident, now }: { store: Store; incident: IncidentDeta
   return (
     <>
       <section aria-labelledby="title">
-        <header class="bar"><h1 id="title"><span class="crumb"><a href={viewHref("incidents", listed, SAME_TIME)}>Incident</a> {i.id} / </span>{card && ENDINGS[card.state]}{i.title}</h1></header>
+        <header class="bar"><h1 id="title"><span class="crumb"><a href={viewHref("incidents", listed, SAME_TIME)}>Incident</a> {i.id} / </span>{card && ENDINGS[card.state]}{headlineOf(i)}</h1></header>
         {deploy && <p class="cause" data-testid="began-with"><strong><Phrases phrases={deploy.sentence ?? []} now={now} /></strong></p>}
-        <p class="cause" data-testid="cause"><Phrases phrases={sentenceOf(i)} now={now} link={then} /></p>
+        <BriefLines incident={i} now={now} link={then} />
         {card?.earlier && <p class="note concern" data-testid="earlier">{card.earlier}</p>}
         {i.until && i.ending && <p class="note concern" data-testid="ending"><strong>{i.ending}</strong></p>}
         <Facts>
@@ -72,7 +73,7 @@ function Report({ store, incident, now }: { store: Store; incident: IncidentDeta
           <Fact name="End" testid="incident-end">{until ? <>{about}<Time at={until} now={now} exact /></> : "ongoing"}</Fact>
           <Fact name="Duration">{lasted(i, now)}</Fact>
           {card?.harm?.counts?.map((c) => <Fact key={c.kind} name={c.name} testid="affected"><CountLink store={store} count={c} /></Fact>)}
-          {i.reported_users && <Fact name="Reported users, at least" testid="users">{listsUsers ? <UserLinks store={store} incident={i} label={exact(i.reported_users)} /> : exact(i.reported_users)}</Fact>}
+          {i.reported_users && <Fact name="Users, at least" testid="users">{listsUsers ? <UserLinks store={store} incident={i} label={exact(i.reported_users)} /> : exact(i.reported_users)}</Fact>}
           {i.consumer_count && <Fact name="Consumers">{consumers ? <a href={consumers} data-testid="all-consumers">{exact(i.consumer_count)}</a> : exact(i.consumer_count)}</Fact>}
           {i.caused_by && <Fact name="Caused by"><a href={trafficHref({ ...scope, consumer: i.caused_by }, time)}><bdi>{i.caused_by}</bdi></a></Fact>}
           {i.usual_since && <Fact name="Usual since"><Time at={parseTime(i.usual_since)} now={now} exact /></Fact>}
@@ -86,7 +87,7 @@ function Report({ store, incident, now }: { store: Store; incident: IncidentDeta
       {i.warnings?.map((w) => <p key={w} class="problem">{w}</p>)}
       {i.origins && <Origins origins={i.origins} time={time} followsDeploy={deploy !== undefined && deploy.result !== "pass"} />}
       {i.episodes && i.episodes.length > 1 && (
-        <Part title="Episodes" timed>{i.episodes.map((e) => <Episode key={e.since + e.cause} store={store} e={e} about={about} now={now} />)}</Part>
+        <Part title="Problems" timed>{i.episodes.map((e) => <Episode key={e.since + e.cause} store={store} e={e} about={about} now={now} />)}</Part>
       )}
       {i.chart && <IncidentCharts store={store} incident={incident} got={traffic} />}
       <div class="parts">

@@ -5,7 +5,7 @@ import type { Action } from "../actions";
 import type { Receiver } from "../api";
 import { versionOf } from "../client";
 import { Act, Pending, Progress } from "../components/act";
-import { Heartbeat, Links } from "../components/alertsettings";
+import { Heartbeat, Links, TimeZone } from "../components/alertsettings";
 import { Sentence } from "../components/impacts";
 import { ReceiverForm } from "../components/receiverform";
 import { lookup } from "../lookup";
@@ -83,6 +83,7 @@ export function ReceiversPage({ store }: { store: Store }) {
           )}
         </Pending>
         {settings && <Links store={store} settings={settings} now={now} />}
+        {settings && <TimeZone store={store} settings={settings} now={now} />}
         {settings && <Heartbeat store={store} settings={settings} now={now} />}
       </div>
     </>

@@ -5,9 +5,10 @@ package mailserver
 import (
 	"crypto/tls"
 	"encoding/pem"
+	"fmt"
 	"io"
 	"mime"
-	"mime/quotedprintable"
+	"mime/multipart"
 	"net"
 	"net/http/httptest"
 	"net/mail"
@@ -43,8 +44,9 @@ type Server struct {
 
 // Mail is a mail whose subject and body are decoded.
 type Mail struct {
-	Header        mail.Header
-	Subject, Body string
+	Header mail.Header
+	// Body is its plain text.
+	Subject, Body, HTML string
 	// HELO is the name with which the client has greeted.
 	HELO string
 }
@@ -58,7 +60,7 @@ func (m Mail) Answers(first Mail) bool {
 	return refers && m.Header.Get("Message-ID") != id && m.Subject == "Re: "+first.Subject
 }
 
-// Parse reads a mail with one quoted-printable part.
+// Parse reads a mail with plain text, and HTML as its alternative.
 func Parse(r io.Reader) (Mail, error) {
 	m, err := mail.ReadMessage(r)
 	if err != nil {
@@ -68,8 +70,24 @@ func Parse(r io.Reader) (Mail, error) {
 	if err != nil {
 		return Mail{}, err
 	}
-	body, err := io.ReadAll(quotedprintable.NewReader(m.Body))
-	return Mail{Header: m.Header, Subject: subject, Body: string(body)}, err
+	kind, params, err := mime.ParseMediaType(m.Header.Get("Content-Type"))
+	if err != nil || kind != "multipart/alternative" {
+		return Mail{}, fmt.Errorf("got the type %q; want multipart/alternative", m.Header.Get("Content-Type"))
+	}
+	parsed := Mail{Header: m.Header, Subject: subject}
+	parts := multipart.NewReader(m.Body, params["boundary"])
+	for _, text := range []*string{&parsed.Body, &parsed.HTML} {
+		part, err := parts.NextPart()
+		if err != nil {
+			return Mail{}, err
+		}
+		body, err := io.ReadAll(part)
+		if err != nil {
+			return Mail{}, err
+		}
+		*text = strings.ReplaceAll(string(body), "\r\n", "\n")
+	}
+	return parsed, nil
 }
 
 // Start serves on loopback until the test ends. scheme is smtp for STARTTLS, smtps for TLS, or smtp+insecure.

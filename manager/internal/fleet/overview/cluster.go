@@ -71,7 +71,7 @@ func (a API) seen(ctx context.Context, c api.Cluster, nodes []api.Node) *health.
 	seen := &health.Seen{
 		Now: time.Now(), Started: a.Started, Nodes: nodes, Rollouts: rollouts, License: c.License,
 		Managers: slices.Concat(a.Troubles(nodes), list.Lines, a.unknownTroubles(), a.refusedTroubles(), limits), CutOff: a.CutOffSince(), Remotes: c.Remotes, Incidents: list.Current,
-		Alerts:        api.Alerts{Firing: list.Alerts(), Receivers: a.Notifier.Receivers(), Silent: a.Notifier.IsSilent()},
+		Alerts:        a.Notifier.WithState(api.Alerts{Firing: list.Alerts()}),
 		SilencedUntil: func(g binnacle.Group) time.Time { return list.Silences.SilencedUntil(g, list.Now) },
 	}
 	if a.Senders != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/alerting"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/brief"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
@@ -137,7 +138,7 @@ func (w *Watcher) accountOf(of service, f *fleet, alerted time.Time) (api.Incide
 
 	in.Since = loop[0].Start.UTC()
 	restarts := fmt.Sprintf("restarted %d times", len(loop))
-	inexact := ""
+	var inexact string
 	mayLackStart := loop[0].Start.Before(w.opened.Add(loopWithin)) && f.has(func(p *process) bool { return p.IsRestored })
 	before := f.restarts()[loop[0]]
 	apart := loop.last().Start.Sub(loop[0].Start) / time.Duration(len(loop)-1)
@@ -147,40 +148,41 @@ func (w *Watcher) accountOf(of service, f *fleet, alerted time.Time) (api.Incide
 		restarts = fmt.Sprintf("restarted at least %d times", len(loop))
 		inexact = inexactAfterRestart
 	}
-	if !f.lasts(loop) {
+	b := api.Brief{Service: w.nameOf(of.group, of.name), Recovery: calmAgain}
+	impact := "a gateway " + restarts
+	if f.lasts(loop) {
+		in.Severity = loop.severity()
+		impact += fmt.Sprintf(", about every %v", apart.Round(time.Second))
+		b.Headline = "a gateway is in a crash loop"
+		advice := "Check its log and its memory limit"
+		if !loop.isFast() {
+			b.Headline = "a gateway keeps restarting"
+			advice = "Unless those were deploys without a new version, it is in a crash loop"
+		}
+		b = brief.Note(b, "Clients can get errors meanwhile, which no gateway counts", advice)
+	} else {
 		in.Until = loop.last().Start.UTC()
 		if !f.has(func(p *process) bool { return !p.hasEnded }) {
 			in.Ending = "Its gateways no longer report, so nothing shows that it has recovered."
 		}
-		in.Summary = []api.Phrase{
-			{Text: w.titleOf(of) + " was in a crash loop from "}, {Time: in.Since}, {Text: " to "}, {Time: in.Until},
-			{Text: ": a gateway " + restarts + "." + inexact},
-		}
+		b.Headline = "a gateway was in a crash loop"
 		if !loop.isFast() {
-			in.Summary[0].Text = w.titleOf(of) + " " + restarts + " from "
-			in.Summary[len(in.Summary)-1].Text = "." + inexact
+			b.Headline = "a gateway kept restarting"
 		}
-		return in, true
 	}
-
-	in.Severity = loop.severity()
-	const unseenErrors = " Clients can get errors meanwhile, which no gateway counts."
-	pace := fmt.Sprintf("about every %v.", apart.Round(time.Second))
-	if loop.isFast() {
-		in.Summary = []api.Phrase{
-			{Text: w.titleOf(of) + " has been in a crash loop since "}, {Time: in.Since},
-			{Text: ": a gateway has " + restarts + ", " + pace + unseenErrors + " Check its log and its memory limit." + inexact},
-		}
-		return in, true
-	}
-	in.Summary = []api.Phrase{
-		{Text: w.titleOf(of) + " has " + restarts + " since "}, {Time: in.Since},
-		{Text: ", " + pace + " Unless those were deploys without a new version, it is in a crash loop." + unseenErrors + inexact},
-	}
-	return in, true
+	return withBrief(in, brief.Note(brief.With(b, api.BriefImpact, brief.Words(impact)), inexact)), true
 }
 
-const inexactAfterRestart = " The times may be inexact, because the manager may not have seen all restarts."
+func withBrief(in api.Incident, b api.Brief) api.Incident {
+	in.Brief = brief.During(b, in.Since, in.Until)
+	in.Summary = brief.Summary(&in, in.Brief)
+	return in
+}
+
+const (
+	calmAgain           = "the gateways run without restarts again"
+	inexactAfterRestart = "The times may be inexact, because the manager may not have seen all restarts."
+)
 
 // accountAfterRestart tells of a crash loop from before the manager started. It goes on until all processes have
 // lived for longer than those of a loop do.
@@ -193,9 +195,6 @@ func (w *Watcher) accountAfterRestart(of service, f *fleet, alerted time.Time) (
 		return api.Incident{}, true
 	}
 	in := api.Incident{Kind: api.IncidentOther, Groups: []binnacle.Group{of.group}, Since: alerted, Until: timerange.Later(last.Start, alerted).UTC()}
-	in.Summary = []api.Phrase{
-		{Text: w.titleOf(of) + " restarted again and again until "}, {Time: last.Start.UTC()},
-		{Text: "." + inexactAfterRestart},
-	}
-	return in, true
+	b := api.Brief{Service: w.nameOf(of.group, of.name), Headline: "a gateway kept restarting", Recovery: calmAgain}
+	return withBrief(in, brief.Note(b, inexactAfterRestart)), true
 }

@@ -57,7 +57,7 @@ func requestsWith(t *testing.T, lines ...string) (list []*Request) {
 func expectOrigin(t *testing.T, analyze func(Sample) []api.IncidentOrigin, healthy, harmed []string, want string) {
 	t.Helper()
 	found := analyze(Sample{Healthy: requestsWith(t, healthy...), Harmed: requestsWith(t, harmed...)})
-	if got := strings.TrimSuffix(api.OriginSentence(found), " (in all traces)."); got != want {
+	if got := strings.TrimSuffix(api.OriginSentence(found), "."); got != want {
 		t.Errorf("%q:\n got %s\nwant %s", harmed, got, want)
 	}
 }
@@ -71,10 +71,10 @@ func TestRPCStatuses(t *testing.T) {
 		expectOrigin(t, OfErrors, healthy, harmed, "The traces show that ledger waits for PostgreSQL: timeout")
 	}
 	for attributes, want := range map[string]string{
-		"rpc.system=grpc rpc.grpc.status_code=14 rpc.service=bank.Ledger":                "The errors begin in shop, at its call to bank.Ledger: unavailable",
-		"rpc.system=grpc rpc.grpc.status_code=14 peer.service=ledger error=ECONNREFUSED": "The errors begin in shop, at its call to ledger: connection refused",
+		"rpc.system=grpc rpc.grpc.status_code=14 rpc.service=bank.Ledger":                "Root cause in shop, at its call to bank.Ledger: unavailable",
+		"rpc.system=grpc rpc.grpc.status_code=14 peer.service=ledger error=ECONNREFUSED": "Root cause in shop, at its call to ledger: connection refused",
 		"rpc.system.name=grpc rpc.response.status_code=INTERNAL rpc.method=Ledger/Get":   "The traces end in shop, at its call to Ledger: gRPC status INTERNAL",
-		"rpc.system=aws-api rpc.service=S3 http.status_code=503":                         "The errors begin in shop, at its call to S3: status 503",
+		"rpc.system=aws-api rpc.service=S3 http.status_code=503":                         "Root cause in shop, at its call to S3: status 503",
 	} {
 		expectOrigin(t, OfErrors, healthy, []string{failedShop, "1 shop client Get 1 9 " + attributes}, want)
 	}
@@ -90,19 +90,19 @@ func TestWorkers(t *testing.T) {
 		}
 	}
 	for _, ahead := range []int{0, 3000, -3000} {
-		expectOrigin(t, OfDelay, job(25, ahead), job(1025, ahead), "The delay begins in renderer: 1.0 s more than usual")
+		expectOrigin(t, OfDelay, job(25, ahead), job(1025, ahead), "Root cause in renderer: 1.0 s more than usual")
 	}
 	slowRedis := []string{"0 shop server GET 0 1033", send, "2 renderer consumer process 5 30", "1 shop client blpop 4 1032 db.system=redis"}
 	expectOrigin(t, OfDelay, job(25, 0), slowRedis, "The traces show that shop waits for Redis: 1.0 s more than usual")
 	gaveUp := []string{failedShop, send, "2 renderer consumer process 5 2000", "1 shop client blpop 4 502 db.system=redis error=timeout"}
-	expectOrigin(t, OfErrors, job(25, 0), gaveUp, "The errors begin in renderer: timeout")
+	expectOrigin(t, OfErrors, job(25, 0), gaveUp, "Root cause in renderer: timeout")
 
 	// The request never waits for its mail, also when it takes longer than that.
 	mail := func(request, worker int) []string {
 		return []string{fmt.Sprint("0 shop server GET 0 ", request), send, fmt.Sprint("2 mailer consumer process 5 ", worker)}
 	}
-	expectOrigin(t, OfDelay, mail(20, 900), mail(1020, 900), "The delay begins in shop: 1.0 s more than usual")
-	expectOrigin(t, OfDelay, mail(20, 10), mail(1020, 5000), "The delay begins in shop: 1.0 s more than usual")
+	expectOrigin(t, OfDelay, mail(20, 900), mail(1020, 900), "Root cause in shop: 1.0 s more than usual")
+	expectOrigin(t, OfDelay, mail(20, 10), mail(1020, 5000), "Root cause in shop: 1.0 s more than usual")
 }
 
 func TestWaitingForAStore(t *testing.T) {

@@ -67,7 +67,7 @@ const (
 	healthy   = ">orders 0 50, >>stock 5 20, >>payments 5 40, >>>redis 10 30"
 	deadRedis = ">orders 0 50 500, >>stock 5 20, >>payments 5 40 500, >>>redis 10 30 ECONNREFUSED"
 	badStock  = ">orders 0 50 500, >>stock 5 20 503"
-	atRedis   = "The errors begin in payments, at its call to Redis: connection refused."
+	atRedis   = "Root cause in payments, at its call to Redis: connection refused."
 )
 
 func TestOrigins(t *testing.T) {
@@ -80,9 +80,9 @@ func TestOrigins(t *testing.T) {
 		"a tolerated error":    {harmed: deadRedis + ", >>ads 5 45 500", spared: healthy + ", >>ads 5 45 500", want: atRedis},
 		"a canceled sibling":   {harmed: deadRedis + ", >>cart 5 41 canceled", want: atRedis},
 		"a usual failure":      {harmed: deadRedis + "|" + badStock, failed: badStock, want: atRedis},
-		"two at once":          {harmed: deadRedis + "|" + badStock, want: atRedis + " Errors also begin in stock: status 503."},
-		"two side by side":     {harmed: badStock + ", >>stock 21 30 503, >>payments 5 18 500, >>>redis 6 9 ECONNREFUSED", want: atRedis + " Errors also begin in stock: status 503."},
-		"a dead service":       {harmed: ">orders 0 9 500, >>stock 5 6 ECONNREFUSED", want: "The errors begin in orders, at its call to stock: connection refused."},
+		"two at once":          {harmed: deadRedis + "|" + badStock, want: atRedis + " Another root cause in stock: status 503."},
+		"two side by side":     {harmed: badStock + ", >>stock 21 30 503, >>payments 5 18 500, >>>redis 6 9 ECONNREFUSED", want: atRedis + " Another root cause in stock: status 503."},
+		"a dead service":       {harmed: ">orders 0 9 500, >>stock 5 6 ECONNREFUSED", want: "Root cause in orders, at its call to stock: connection refused."},
 		"a dead backend":       {harmed: ">orders 0 1 ECONNREFUSED"},
 		"no spans":             {harmed: ">orders? 0 50 500"},
 		"an early end":         {harmed: ">orders 0 50 500, >>bank? 5 40 502", want: "The traces end in orders, at its call to an HTTP service: status 502."},
@@ -90,13 +90,13 @@ func TestOrigins(t *testing.T) {
 			harmed: ">a 0 5 500|>b 0 5 500|>c 0 5 500|>d 0 5 500|>e 0 5 500|>f 0 5 500",
 			want:   "The traces disagree. Some end in a: status 500. Others end in b: status 500. Others end in c: status 500.",
 		},
-		"an instance": {harmed: ">cart/2/a 0 5 500", spared: ">cart/2/b 0 5|>cart/1/c 0 5", want: "The errors begin in cart, only on instance a: status 500."},
-		"a version":   {harmed: ">cart/2/a 0 5 500|>cart/2/b 0 5 500", spared: ">cart/1/c 0 5", want: "The errors begin in cart, only with version 2: status 500."},
-		"markup":      {harmed: ">*<!channel* 0 5 500", want: "The errors begin in channel: status 500."},
+		"an instance": {harmed: ">cart/2/a 0 5 500", spared: ">cart/2/b 0 5|>cart/1/c 0 5", want: "Root cause in cart, only on instance a: status 500."},
+		"a version":   {harmed: ">cart/2/a 0 5 500|>cart/2/b 0 5 500", spared: ">cart/1/c 0 5", want: "Root cause in cart, only with version 2: status 500."},
+		"markup":      {harmed: ">*<!channel* 0 5 500", want: "Root cause in channel: status 500."},
 
 		"slow call":        {harmed: ">orders 0 550, >>stock 5 20, >>payments 5 540, >>>redis 10 530", want: "The traces show that payments waits for Redis: 500 ms more than usual."},
-		"slow service":     {harmed: ">orders 0 550, >>stock 5 20, >>payments 5 540, >>>redis 10 30", want: "The delay begins in payments: 500 ms more than usual."},
-		"slow in parallel": {harmed: ">orders 0 915, >>stock 5 905, >>payments 5 340, >>>redis 10 330", want: "The delay begins in stock: 870 ms more than usual."},
+		"slow service":     {harmed: ">orders 0 550, >>stock 5 20, >>payments 5 540, >>>redis 10 30", want: "Root cause in payments: 500 ms more than usual."},
+		"slow in parallel": {harmed: ">orders 0 915, >>stock 5 905, >>payments 5 340, >>>redis 10 330", want: "Root cause in stock: 870 ms more than usual."},
 		"slow, span lost":  {harmed: ">orders 0 550, >>stock 5 20, >>payments 5 540", want: "The traces end in payments: 500 ms more than usual."},
 		"slow as always":   {harmed: healthy},
 	} {

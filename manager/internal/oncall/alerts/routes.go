@@ -51,7 +51,7 @@ func (a API) hints([]api.Node) (lines []api.Trouble) {
 
 func (a API) getAlerts(r *http.Request) (api.Alerts, error) {
 	selected := feature.Selected(r)
-	out := api.Alerts{Firing: []api.Alert{}, Receivers: a.Notifier.Receivers(), Silent: a.Notifier.IsSilent(), Notices: selected.Notices}
+	out := a.Notifier.WithState(api.Alerts{Firing: []api.Alert{}, Notices: selected.Notices})
 	for _, n := range a.List().Firing(alerting.Programs) {
 		if selected.Groups.HasAny(n.Groups) {
 			n.OpenAt = a.Notifier.OpenAt(n.Alert)

@@ -66,6 +66,8 @@ type Course struct {
 	Part         harm.Ratio
 	Share        float64
 	IsLowerBound bool
+	// Inner has those of Part whose exports lie wholly within the harm, and Before the requests of the minutes before it.
+	Inner, Before harm.Ratio
 	// Unusual and UnusualShare are Harmed and Share without the requests that show nothing; see Step.
 	Unusual, UnusualShare float64
 	// HasBeginning says that requests were served well before it, and IsStartSure that those prove it.
@@ -203,8 +205,10 @@ func (s *Search) CourseOf(steps []Step) (c Course) {
 	c.Period = Period{steps[found.from].Since, steps[found.to-1].Until}
 	c.Ratio = sumOf(steps[found.from:found.to])
 	c.Part, c.Share, c.IsLowerBound = s.shareOf(steps[found.from:found.to])
+	c.Inner = s.innerOf(steps[found.from:found.to], steps[len(steps)-1].Until)
 	c.Unusual = min(c.Harmed, unusualOf(steps[found.from:found.to]).Harmed)
 	c.UnusualShare = c.Share * c.Unusual / max(c.Harmed, 1)
+	c.Before = sumOf(steps[:found.from])
 	earlier := unusualOf(steps[:found.from])
 	c.IsStartSure = -t.evidence(earlier) >= endEvidence
 	c.HasBeginning = c.IsStartSure || earlier.Requests >= minEarlier

@@ -60,6 +60,27 @@ func (s *Search) shareOf(steps []Step) (sum harm.Ratio, share float64, isLowerBo
 	return sum, sum.Share(), sum.Share()*diluted.Seconds() > tolerance*length.Seconds()
 }
 
+// innerOf returns the requests of some harm that lie further than the blur from its ends. It has no end yet if it
+// reaches within the blur of the last step, which ends at a time. Harm with pauses has none, because its short
+// stretches would not count.
+func (s *Search) innerOf(steps []Step, last time.Time) (sum harm.Ratio) {
+	stretches := s.betweenPauses(steps)
+	if len(stretches) != 1 {
+		return sum
+	}
+	stretch := stretches[0]
+	since, until := stretch[0].Since.Add(s.Blur), stretch[len(stretch)-1].Until
+	if last.Sub(until) > s.Blur {
+		until = until.Add(-s.Blur)
+	}
+	for _, step := range stretch {
+		if !step.Since.Before(since) && !step.Until.After(until) {
+			sum = sum.Plus(step.Ratio)
+		}
+	}
+	return sum
+}
+
 // betweenPauses returns the runs of steps outside the pauses, without calm steps at their ends.
 func (s *Search) betweenPauses(steps []Step) (stretches [][]Step) {
 	var p span

@@ -164,7 +164,7 @@ func (h *Heart) check(ctx context.Context, now time.Time) {
 	case isBlocked:
 		h.setWithheld(receiversBlocked)
 		return
-	case slices.ContainsFunc(receivers, func(r api.AlertReceiver) bool { return r.Unreached > 0 }):
+	case slices.ContainsFunc(receivers, func(r api.AlertReceiver) bool { return r.Unreached > r.Spared }):
 		h.setWithheld(alertUnreached)
 		return
 	}

@@ -74,5 +74,5 @@ func TestIncidentNamesItsUserAgent(t *testing.T) {
 	if check := got[0].Card.Programs; check == nil || check.Command != command {
 		t.Errorf("got the check %+v; want the command %s", check, command)
 	}
-	f.want(got[0].Sentence(time.Time.String), `GET /orders have failed since .*, only from user agent Shop/5\.2: script error`)
+	f.want(got[0].Sentence(time.Time.String), `GET /orders fail, only from user agent Shop/5\.2 \(since .*\): script error`)
 }

@@ -35,7 +35,7 @@ func beginningOf(in *api.Incident, deploys []api.Deploy) *api.IncidentBeginning 
 		}
 		subject := []api.Phrase{{Text: "Began with "}}
 		if e.Since.Sub(in.Since) > harm.Together {
-			subject = []api.Phrase{{Text: "Its episode of "}, {Time: e.Since}, {Text: " began with "}}
+			subject = []api.Phrase{{Text: "Its problem of "}, {Time: e.Since}, {Text: " began with "}}
 		}
 		return &api.IncidentBeginning{Sentence: append(subject, describeDeploy(&deploys[i])...), Result: deploys[i].Result}
 	}

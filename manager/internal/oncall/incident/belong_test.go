@@ -8,6 +8,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/brief"
 	"github.com/binnacle-project/binnacle/internal/testing/tallytest"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
@@ -111,7 +112,8 @@ func TestAShareOfFewRequestsIsTwoCounts(t *testing.T) {
 		}
 		f.run(4 * time.Minute)
 		in := f.only(1)
-		f.want(in.Sentence(clock), fmt.Sprintf(`^%d of [67]\d requests to GET /a failed`, failed))
+		f.want(in.Sentence(clock), `% of requests to GET /a failed`)
+		f.want(brief.Text(brief.Line(in.Brief, api.BriefImpact), clock), fmt.Sprintf(`^%d (of [67]\d )?failed`, failed))
 	})
 }
 

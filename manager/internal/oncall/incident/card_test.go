@@ -151,7 +151,7 @@ func TestOnlyHarmThatFollowsADeployBeganWithIt(t *testing.T) {
 		want              string
 	}{
 		{api.VerdictFail, 0.5, 0.5, "Began with the deploy of 2 of shop, which failed its check. Before it, shop ran 1."},
-		{api.VerdictFail, -5, 0.5, "Its episode of 10:00 began with the deploy of 2"},
+		{api.VerdictFail, -5, 0.5, "Its problem of 10:00 began with the deploy of 2"},
 		{api.VerdictFail, 25, 25, ""},
 		{api.VerdictPass, 0.5, 0.5, "Began with the deploy of 2 of shop, which passed"},
 		{api.VerdictPass, -5, 1.5, ""},

@@ -33,11 +33,11 @@ func (w *Watcher) Detail(ctx context.Context, id string) (d api.IncidentDetail, 
 	w.addBeginning(ctx, &d)
 	timeline, err := w.history.Timeline(ctx, id)
 	if len(timeline) > 0 && timeline[0].Kind == "started" { // late reports may have moved it
-		timeline[0].Time = d.Since
+		timeline[0].Time = d.Card.Start
 	}
 	for i, e := range timeline {
 		if e.Kind == "ended" && len(d.Episodes) > 1 && !e.Time.Equal(d.Until) { // another one has followed
-			timeline[i].Text = "An episode ended."
+			timeline[i].Text = "One problem ended."
 		}
 	}
 	d.Timeline = append(timeline, d.Timeline...)

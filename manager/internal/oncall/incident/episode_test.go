@@ -74,7 +74,7 @@ func TestEpisodesTellTheStoryInOrder(t *testing.T) {
 		f.restart()
 		in := f.only(3)
 		e := in.Episodes
-		f.want(in.Sentence(clock), `^All requests to 4 endpoints failed .*connection refused.* GET /e0 failed .* status 500 .* was slow`)
+		f.want(in.Sentence(clock), `^All requests to 4 endpoints failed .*connection refused.* GET /e0 failed .* status 500 .* were slow`)
 		if e[0].Failed != failed[0] || e[1].Failed != failed[1] || e[2].Slow < 180 || e[2].Failed > 0 || in.Requests != failed[0]+failed[1]+e[2].Slow {
 			f.t.Errorf("got %d, %d and %d of %d; want %v and the slow ones", e[0].Failed, e[1].Failed, e[2].Slow, in.Requests, failed)
 		}

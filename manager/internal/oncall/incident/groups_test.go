@@ -40,7 +40,7 @@ func TestSilentGroupsKeepTheirOwnStates(t *testing.T) {
 		s.run(time.Minute)
 		in = s.watcher.Current()[0]
 		shop := episodes.PartOf(s.watcher.live()[0], []binnacle.Group{"shop"}, noNames()).Show()
-		if !in.Until.IsZero() || shop.Until.IsZero() || !strings.HasPrefix(shop.Sentence(clock), "No gateway of group shop reported from") {
+		if !in.Until.IsZero() || shop.Until.IsZero() || !strings.HasPrefix(shop.Sentence(clock), "shop: no gateway reported (") {
 			t.Errorf("got %q beside %q; want only shop to be back", shop.Sentence(clock), in.Sentence(clock))
 		}
 	})

@@ -40,7 +40,7 @@ func (w *Watcher) Recount(ctx context.Context, list []api.Incident, since, until
 			r.ConsumerCount = max(r.ConsumerCount, in.ConsumerCount)
 			shown := w.show(r)
 			in.Requests, in.Counts, in.AtLeast = shown.Requests, shown.Counts, shown.AtLeast
-			in.Episodes, in.Card.Harm = shown.Episodes, shown.Card.Harm
+			in.Episodes, in.Card.Harm, in.Brief = shown.Episodes, shown.Card.Harm, shown.Brief
 			in.Consumers, in.ConsumerCount = shown.Consumers, shown.ConsumerCount
 		}
 	}

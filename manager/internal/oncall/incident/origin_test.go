@@ -29,7 +29,7 @@ func (f *fleet) wantOrigins(services ...string) []api.IncidentEpisode {
 		for i, service := range services {
 			e := shown.Episodes[i]
 			if service != "" {
-				f.want(e.Sentence(clock), "The errors beg[ia]n in "+service)
+				f.want(e.Sentence(clock), "Root cause in "+service)
 			} else if len(e.Origins) > 0 {
 				f.t.Errorf("got %+v; want no origin", e.Origins)
 			}

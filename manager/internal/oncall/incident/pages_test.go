@@ -105,7 +105,7 @@ func TestWhatPages(t *testing.T) {
 			f.run(70 * time.Second)
 			f.route("/a", 10).fail = f.share(1, status(403))
 			f.run(40 * time.Second)
-			f.want(strings.Join(f.lines(), "\n"), "^All requests .* (rejected|had client errors) .*$")
+			f.want(strings.Join(f.lines(), "\n"), "^All requests .* (rejected|refused) .*$")
 		}, api.Critical},
 		{"a scanner in a pause", afterAPause("", tokenMissing), ""},
 	} {
@@ -162,7 +162,7 @@ func TestSlowBackendIsNotPinnedOnAConsumer(t *testing.T) {
 			f.run(3 * time.Minute)
 			c[0].latency = 600 * time.Millisecond
 			f.run(2 * time.Minute)
-			f.want(strings.Join(f.lines(), "\n"), "equests to GET /a have been slow")
+			f.want(strings.Join(f.lines(), "\n"), "equests to GET /a are slow")
 		})
 	}
 }
@@ -185,16 +185,16 @@ func TestRolloutThatServedWellIsNotNamed(t *testing.T) {
 			f.run(2 * time.Minute)
 			r.rate, r.fail = 10, f.share(1, tt.how)
 			f.run(time.Minute)
-			f.want(strings.Join(f.lines(), "\n"), "(failed|rejected) .*"+tt.want)
+			f.want(strings.Join(f.lines(), "\n"), "(fail|rejected) .*"+tt.want)
 		})
 	}
 }
 
 func TestNewManagerJudgesAtOnce(t *testing.T) {
 	for want, setUp := range map[string]func(*fleet, *route){
-		"have failed":              func(f *fleet, r *route) { r.fail = f.share(0.3, status(503)) },
-		"rejected .* only on gw-1": func(f *fleet, r *route) { r.fail = onFirstNode(f.share(1, unknownKey)) },
-		"slow .* only on gw-1":     func(f *fleet, _ *route) { f.nodes[0].delay = time.Second },
+		"GET /a fail":            func(f *fleet, r *route) { r.fail = f.share(0.3, status(503)) },
+		"rejected, only on gw-1": func(f *fleet, r *route) { r.fail = onFirstNode(f.share(1, unknownKey)) },
+		"slow, .* only on gw-1":  func(f *fleet, _ *route) { f.nodes[0].delay = time.Second },
 	} {
 		scene(t, want, func(f *fleet) {
 			if len(f.nodes) > 1 {

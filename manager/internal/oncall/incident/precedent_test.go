@@ -58,9 +58,9 @@ func TestWhatRecursIsQuiet(t *testing.T) {
 // The manager has seen nothing, and has only the stored traffic of two days.
 func TestUsualComesFromTheStore(t *testing.T) {
 	for want, change := range map[string]func(*fleet, *route){
-		"slow":          func(_ *fleet, r *route) { r.latency = 2 * time.Second },
-		"client errors": func(f *fleet, r *route) { r.fail = f.share(1, status(403)) },
-		"No requests":   func(_ *fleet, r *route) { r.rate = 0 },
+		"slow":        func(_ *fleet, r *route) { r.latency = 2 * time.Second },
+		"refused":     func(f *fleet, r *route) { r.fail = f.share(1, status(403)) },
+		"no requests": func(_ *fleet, r *route) { r.rate = 0 },
 	} {
 		f := newFleet(t, 1, 1)
 		r := f.route("/a", 2)

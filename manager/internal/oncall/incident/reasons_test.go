@@ -24,7 +24,7 @@ func TestReasonsThatAlternateAreOneEpisode(t *testing.T) {
 			r.fail = nil
 			f.run(time.Minute)
 			in := f.only(1)
-			f.want(in.Sentence(clock), "^All requests to GET /a failed from")
+			f.want(in.Sentence(clock), "^All requests to GET /a failed .1")
 			if in.Requests != failed || in.Returns > 0 {
 				f.t.Errorf("got %d requests and %d returns; want %d and none", in.Requests, in.Returns, failed)
 			}
@@ -50,7 +50,7 @@ func TestTracedReasonsThatAlternateAreBothNamed(t *testing.T) {
 		r.fail = nil
 		f.run(time.Minute)
 		in = f.only(1)
-		f.want(in.Sentence(clock), `failed from .*: connection refused .*; earlier also timeout of backend b:80\.`)
+		f.want(in.Sentence(clock), `failed \(.*\): connection refused .*; earlier also timeout of backend b:80\.`)
 	})
 }
 
@@ -65,7 +65,7 @@ func TestLastingChangeOfTheReasonIsNews(t *testing.T) {
 		f.run(2 * time.Minute)
 		in := f.only(2)
 		f.want(in.Episodes[0].Sentence(clock), "^All requests to GET /a failed .*connection refused")
-		f.want(in.News().Sentence(clock), "^All requests to GET /a have failed .*status 503")
+		f.want(in.News().Sentence(clock), "^All requests to GET /a fail .*status 503")
 		if since := in.News().Since; since.Sub(changed).Abs() > harm.ExportInterval {
 			f.t.Errorf("got a second episode since %v; want %v", since, changed)
 		}
@@ -81,7 +81,7 @@ func TestFailedAndIncompleteResponsesAreOneIncident(t *testing.T) {
 		merged.fail = f.share(1, failure{reason: reason.Incomplete, status: 200, derived: true})
 		f.run(time.Minute)
 		in := f.only(1)
-		f.want(in.Sentence(clock), `^All requests to GET /orders have failed .* Requests to GET /home have been incomplete\.`)
+		f.want(in.Sentence(clock), `^All requests to GET /orders fail .* Requests to GET /home are incomplete\.`)
 	})
 }
 
@@ -148,7 +148,7 @@ func TestShareOfOneNodeNamesItsEndpoints(t *testing.T) {
 	f.hold(0, time.Minute)
 	failAll(routes[:6], onFirstNode(f.share(1, unknownKey)))()
 	f.run(time.Minute)
-	f.want(f.lines()[0], `requests to 6 endpoints have been rejected since .*, only on gw-1`)
+	f.want(f.lines()[0], `and 5 more endpoints are rejected, only on gw-1`)
 }
 
 func TestFailuresWithoutAStoreSayAbout(t *testing.T) {
@@ -156,14 +156,14 @@ func TestFailuresWithoutAStoreSayAbout(t *testing.T) {
 		a := s.gateway("a", "shop", 10*time.Second)
 		s.run(time.Minute)
 		a.failed = true
-		s.want(time.Minute, `critical About 100 % of requests to GET /a have failed .*`)
+		s.want(time.Minute, `critical About 100 % of requests to GET /a fail .*`)
 		if harm := s.watcher.Current()[0].Harm(); !strings.HasPrefix(harm, "Affected: about") {
 			t.Errorf("got %q; want an estimate", harm)
 		}
 	})
 }
 
-func TestClosingsAreInThePastTense(t *testing.T) {
+func TestWhatHasEndedIsInThePastTense(t *testing.T) {
 	present := regexp.MustCompile(`\b(is|are|has|have|take|does|floods)\b`)
 	for name, harm := range map[string]func(*fleet, *route){
 		"slow":    func(_ *fleet, r *route) { r.latency = time.Second },
@@ -182,7 +182,7 @@ func TestClosingsAreInThePastTense(t *testing.T) {
 		*r = sound
 		f.await(0, 2*time.Minute)
 		in := f.history()[0]
-		if text := (&api.Incident{Summary: in.Summary}).Sentence(clock); present.MatchString(text) {
+		if text := in.Brief.Headline; present.MatchString(text) {
 			t.Errorf("%s: got %q; want the past tense", name, text)
 		}
 	}

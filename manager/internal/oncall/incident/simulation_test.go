@@ -80,7 +80,7 @@ func TestIncidentsAreNamed(t *testing.T) {
 	}{
 		{"rotated keys", short, promise, func(f *fleet) func() {
 			return failAll(f.manyRoutes(4, 5), f.share(1, unknownKey))
-		}, `^All requests to 4 endpoints have been rejected since 10:00: unknown signing key\. No rollout in the last hour\.$`},
+		}, `^All requests to GET /e\d and 3 more endpoints are rejected \(since 10:00\): unknown signing key\. Impact: .*also GET .*\. No rollout in the last hour\.$`},
 		{"rotated keys beside steady 401s", long, promise, func(f *fleet) func() {
 			routes := f.manyRoutes(1, 10)
 			routes[0].fail = f.share(0.2, tokenMissing)
@@ -90,53 +90,53 @@ func TestIncidentsAreNamed(t *testing.T) {
 				}
 				return unknownKey
 			})
-		}, `^At least [67]\d % of requests to GET /e0 have been rejected since 10:0[23]: unknown signing key\.`},
+		}, `^(At least|About) [678]\d % of requests to GET /e0 are rejected \(since 10:0[23]\): unknown signing key\.`},
 		{"a dead backend behind four endpoints", short, promise, func(f *fleet) func() {
 			return failAll(f.manyRoutes(4, 2), f.share(1, noConnection))
-		}, `^All requests to 4 endpoints have failed since 10:00: connection refused \(backend orders:80\)\.`},
+		}, `^All requests to 4 endpoints fail at backend orders:80 \(since 10:00\): connection refused \(backend orders:80\)\.`},
 		{"many backends for one reason", long, promise, func(f *fleet) func() {
 			routes := f.manyRoutes(6, 3)
 			for i, r := range routes {
 				r.backend = binnacle.MakeBackendID("b", i+1)
 			}
 			return failAll(routes, f.share(1, failure{reason: reason.DNS, status: 500, backend: true}))
-		}, `^All requests to 6 endpoints have failed since .*: DNS lookup failed \(6 backends\)\.`},
+		}, `^All requests to GET /e\d and 5 more endpoints fail \(since .*\): DNS lookup failed \(6 backends\)\.`},
 		{"5xx from the first request", short, promise, func(f *fleet) func() {
 			r := f.route("/new", 0)
 			return func() { r.rate, r.fail = 2, f.share(1, scriptError) }
-		}, `^All requests to GET /new have failed since 10:00: script error\.`},
+		}, `^All requests to GET /new fail \(since 10:00\): script error\.`},
 		{"a hang from the first request", short, promise + harm.ExportInterval, func(f *fleet) func() {
 			r := f.route("/new", 0)
 			return func() {
 				r.rate, r.fail = 5, f.share(1, failure{reason: reason.ClientGaveUp, status: 499, backend: true})
 			}
-		}, `^All requests to GET /new have gone unanswered since 10:00: client gave up waiting for backend orders:80\.`},
+		}, `^All requests to GET /new go unanswered \(since 10:00\): client gave up waiting for backend orders:80\.`},
 		{"a hang that holds clients back", long, promise + harm.ExportInterval, func(f *fleet) func() {
 			r := f.route("/a", 20)
 			return func() { r.rate, r.fail = 0.7, f.share(1, failure{reason: reason.ClientGaveUp, status: 499}) }
-		}, `requests to GET /a have gone unanswered since .*: client gave up\.`},
+		}, `requests to GET /a go unanswered \(since .*\): client gave up\.`},
 		{"a partial failure", long, promise + harm.ExportInterval, func(f *fleet) func() {
 			return failAll(f.manyRoutes(1, 20), f.share(0.2, noConnection))
-		}, `^About [123]\d % of requests to GET /e0 have failed`},
+		}, `^About [123]\d % of requests to GET /e0 fail`},
 		{"a few even failures after a short history", long, 2 * time.Minute, func(f *fleet) func() {
 			return failAll(f.manyRoutes(1, 30), f.share(0.05, noConnection))
-		}, `^About \d+ % of requests to GET /e0 have failed`},
+		}, `^About \d+ % of requests to GET /e0 fail`},
 		{"half of the tokens have expired", harm.BlockLength, promise, func(f *fleet) func() {
 			return failAll(f.manyRoutes(1, 20), f.share(0.5, failure{reason: reason.TokenExpired, status: 401}))
-		}, `^At least [45]\d % of requests to GET /e0 have been rejected since 10:00: token expired`},
+		}, `^(About [45]5 % of|Half of) requests to GET /e0 are rejected \(since 10:00\): token expired`},
 		{"all tokens are missing", short, promise, func(f *fleet) func() {
 			return failAll(f.manyRoutes(1, 5), f.share(1, tokenMissing))
-		}, `^All requests to GET /e0 have been rejected since 10:00: token missing`},
+		}, `^All requests to GET /e0 are rejected \(since 10:00\): token missing`},
 		{"incomplete responses", short, promise, func(f *fleet) func() {
 			return failAll(f.manyRoutes(1, 10), f.share(1, failure{reason: reason.Incomplete, status: 200, backend: true}))
-		}, `^All requests to GET /e0 have been incomplete since 10:00: connection refused \(backend orders:80\)\.`},
+		}, `^All requests to GET /e0 are incomplete \(since 10:00\): connection refused \(backend orders:80\)\.`},
 		{"one request a minute", 20 * time.Minute, 20 * time.Minute, func(f *fleet) func() {
 			f.route("/busy", 1)
 			return failAll(f.manyRoutes(1, 1.0/60), f.share(1, scriptError))
-		}, `^All requests to GET /e0 have failed`},
+		}, `^All requests to GET /e0 fail`},
 		{"many endpoints with little traffic", long, promise, func(f *fleet) func() {
 			return failAll(f.manyRoutes(100, 0.02), f.share(1, unknownKey))
-		}, `^All requests to (group shop|\d+ endpoints) have been rejected since .*: unknown signing key\.`},
+		}, `^All requests to GET /e\d+ and \d+ more endpoints are rejected \(since .*\): unknown signing key\.`},
 		{"one node of forty", time.Minute, promise, func(f *fleet) func() {
 			*f = *newFleet(f.t, f.rand.Uint64(), 40)
 			f.restart()
@@ -146,26 +146,26 @@ func TestIncidentsAreNamed(t *testing.T) {
 				}
 				return failure{}
 			})
-		}, `^All requests to GET /e0 have been rejected since .*, only on gw-7: unknown signing key\.`},
+		}, `^All requests to GET /e0 are rejected, only on gw-7 \(since .*\): unknown signing key\.`},
 		{"a gateway without reasons", short, promise, func(f *fleet) func() {
 			return failAll(f.manyRoutes(1, 10), f.share(1, failure{reason: reason.TokenInvalid, status: 401, derived: true}))
-		}, `rejected since 10:00: status 401; the gateway does not report the reason\.`},
+		}, `rejected \(since 10:00\): status 401; the gateway does not report the reason\.`},
 		{"a gateway that reports once a minute", long, 2*time.Minute + promise, func(f *fleet) func() {
 			f.interval = time.Minute
 			return failAll(f.manyRoutes(1, 5), f.share(1, failure{reason: reason.NoResponse, status: 500, derived: true, backend: true}))
-		}, `failed since .*: no response from backend orders:80\.`},
+		}, `fail \(since .*\): no response from backend orders:80\.`},
 		{"one consumer", long, promise, func(f *fleet) func() {
 			f.route("/a", 30).consumer = "acme"
 			r := f.route("/a", 1)
 			r.consumer = "globex"
 			return func() { r.fail = f.share(1, failure{reason: reason.BackendStatus, status: 403, backend: true}) }
-		}, `^All requests of one consumer to GET /a have had client errors since .*: status 403 from backend orders:80\.`},
+		}, `^All requests of one consumer to GET /a are refused \(since .*\): status 403 from backend orders:80\.`},
 		{"one consumer's key", long, promise + harm.ExportInterval, func(f *fleet) func() {
 			f.route("/a", 30).consumer = "acme"
 			r := f.route("/a", 1)
 			r.consumer = "globex"
 			return func() { r.fail = f.share(1, invalidKey) }
-		}, `^All requests of one consumer have been rejected since .*: invalid API key\.`},
+		}, `^shop: all requests of one consumer are rejected \(since .*\): invalid API key\.`},
 		{"a consumer's outage behind a bot", long, promise, func(f *fleet) func() {
 			denied := f.share(1, failure{reason: reason.BackendStatus, status: 403, backend: true})
 			f.route("/a", 30)
@@ -174,7 +174,7 @@ func TestIncidentsAreNamed(t *testing.T) {
 			f.hold(0, time.Minute)
 			bot.rate = 20
 			return func() { acme.fail = denied }
-		}, `^All requests of one consumer to GET /a have had client errors`},
+		}, `^All requests of one consumer to GET /a are refused`},
 		{"an outage behind a bot", 0, promise, func(f *fleet) func() {
 			denied := f.share(1, failure{reason: reason.BackendStatus, status: 401, backend: true})
 			users := f.route("/login", 8)
@@ -182,22 +182,22 @@ func TestIncidentsAreNamed(t *testing.T) {
 			f.route("/login", 5).fail = denied
 			f.hold(0, 80*time.Second)
 			return func() { users.fail = denied }
-		}, `^All requests to GET /login have had client errors since 10:01: status 401 from backend orders:80\.`},
+		}, `^All requests to GET /login are refused \(since 10:01\): status 401 from backend orders:80\.`},
 		{"a dead backend beside a bot", long, promise + harm.ExportInterval, func(f *fleet) func() {
 			f.route("/e0", 15).fail = f.share(1, tokenMissing)
 			return failAll(f.manyRoutes(1, 4), f.share(1, noConnection))
-		}, `^All admitted requests to GET /e0 have failed`},
+		}, `^All admitted requests to GET /e0 fail`},
 		{"empty responses", long, promise, func(f *fleet) func() {
 			return failAll(f.manyRoutes(1, 5), f.share(1, failure{empty: true}))
-		}, `^All requests to GET /e0 have had empty responses since`},
+		}, `^All requests to GET /e0 have empty responses \(since`},
 		{"most of the traffic is lost", 12 * time.Minute, promise + harm.ExportInterval, func(f *fleet) func() {
 			r := f.route("/a", 30)
 			return func() { r.rate = 9 }
-		}, `^About [67]\d % of requests to group shop have been missing since`},
+		}, `^shop: about [67]\d % of requests are missing \(since`},
 		{"a slow backend", short, promise, func(f *fleet) func() {
 			a, b := f.route("/a", 10), f.route("/b", 10)
 			return func() { a.latency, b.latency = time.Second, time.Second }
-		}, `^Requests to GET /a and GET /b have been slow since 10:00: backend orders:80 is slow, and they take .*s instead of \d\d ms at GET /[ab]\.`},
+		}, `^Requests to 2 endpoints are slow at backend orders:80, up to about .*s instead of \d\d ms \(since 10:00\): slow responses from backend orders:80\. Impact: GET /a, GET /b\.`},
 		{"a slow backend after a cold start", 0, time.Minute + harm.ExportInterval, func(f *fleet) func() {
 			r := f.route("/a", 3)
 			r.latency = time.Second
@@ -205,31 +205,31 @@ func TestIncidentsAreNamed(t *testing.T) {
 			r.latency = 20 * time.Millisecond
 			f.run(20 * time.Second)
 			return func() { r.latency = time.Second }
-		}, `^Requests to GET /a have been slow`},
+		}, `^Requests to GET /a are slow`},
 		{"latency that holds clients back", long, promise, func(f *fleet) func() {
 			r := f.route("/a", 10)
 			return func() { r.rate, r.latency = 1.5, time.Second }
-		}, `^Requests to GET /a have been slow`},
+		}, `^Requests to GET /a are slow`},
 		{"traffic stops", 25 * time.Second, promise, func(f *fleet) func() {
 			r := f.route("/a", 10)
 			return func() { r.rate = 0 }
-		}, `^No requests to GET /a have arrived since 10:00: there were about [\d.]+ per second before, and the gateways are still reporting\.`},
+		}, `^No requests to GET /a arrive \(since 10:00\): unknown, the gateways kept reporting\. Impact: about [\d.]+ per second before\.`},
 		{"only a probe is left", long, promise, func(f *fleet) func() {
 			routes := f.manyRoutes(3, 10)
 			return func() { routes[0].rate, routes[1].rate, routes[2].rate = 0.1, 0, 0 }
-		}, `o requests to (group shop|GET /e0, GET /e1 and GET /e2) have arrived`},
+		}, `o requests (to GET /e\d and 2 more endpoints )?arrive`},
 		{"some rejections on a canary", long, time.Minute, func(f *fleet) func() {
 			*f = *newFleet(f.t, f.rand.Uint64(), 3)
 			f.restart()
 			r := f.route("/a", 20)
 			f.revision = 1
 			return func() { f.nodes[0].canary, r.fail = 2, onFirstNode(f.share(0.12, tokenMissing)) }
-		}, `rejected since .*, only with revision 2 on gw-1: token missing\.`},
+		}, `rejected, only with revision 2 on gw-1 \(since .*\): token missing\.`},
 		{"a removed route behind a scanner", long, promise + harm.ExportInterval, func(f *fleet) func() {
 			r, lost := f.manyRoutes(2, 2)[0], f.route("", 30)
 			f.revision, lost.fail = 1, f.share(1, noRoute)
 			return func() { f.revision, r.rate, lost.rate = 2, 0, 32 }
-		}, `^All requests to GET /e0 have been rejected since .*: the route has vanished \(no route, status 404\)\.`},
+		}, `^All requests to GET /e0 are rejected \(since .*\): the route has vanished \(no route, status 404\)\.`},
 		{"a removed route", long, promise, func(f *fleet) func() {
 			r, lost := f.manyRoutes(2, 5)[0], f.route("", 1)
 			lost.fail = f.share(1, noRoute)
@@ -237,7 +237,7 @@ func TestIncidentsAreNamed(t *testing.T) {
 				r.rate, lost.rate = 0, 6
 				f.rollouts = []api.Rollout{{ID: "r7", Group: simGroup, To: 7, State: api.RolloutCompleted, Started: f.now, Confirmed: []binnacle.NodeID{"gw-1"}}}
 			}
-		}, `^All requests to GET /e0 have been rejected since 10:03: the route has vanished \(no route, status 404\)\. Revision 7 was rolled out at 10:03\.$`},
+		}, `^All requests to GET /e0 are rejected \(since 10:03\): the route has vanished \(no route, status 404\)\. Revision 7 was rolled out at 10:03\.$`},
 	} {
 		simulate(t, tt.name, func(f *fleet) {
 			begin := tt.setUp(f)
@@ -269,7 +269,7 @@ func TestOutageIsRecordedOnce(t *testing.T) {
 		f.run(70 * time.Minute)
 		f.restart()
 		f.hold(1, 5*time.Minute)
-		f.want(f.lines()[0], `^All requests to GET /e0 and GET /e1 have been rejected since 10:0[12]: unknown signing key`)
+		f.want(f.lines()[0], `^All requests to GET /e0 and GET /e1 are rejected \(since 10:0[12]\): unknown signing key`)
 
 		ended := f.now
 		failAll(routes, nil)()
@@ -282,7 +282,7 @@ func TestOutageIsRecordedOnce(t *testing.T) {
 			f.t.Fatalf("got the history %+v; want one incident", history)
 		}
 		in := history[0]
-		f.want(in.Sentence(clock), `^All requests to GET /e0 and GET /e1 were rejected from 10:0[12] to 11:2\d: unknown signing key\. No rollout`)
+		f.want(in.Sentence(clock), `^All requests to GET /e0 and GET /e1 were rejected \(10:0[12] to 11:2\d\): unknown signing key\. No rollout`)
 		if in.Since.Sub(began).Abs() > 15*time.Second || in.Until.Sub(ended).Abs() > 15*time.Second || math.Abs(float64(in.Requests)/float64(failed)-1) > 0.15 {
 			f.t.Errorf("got %v to %v and %d requests; want %v to %v and about %d", in.Since, in.Until, in.Requests, began, ended, failed)
 		}
@@ -443,7 +443,7 @@ func TestWarningBecomesUsualAfterADay(t *testing.T) {
 
 // TestSlowIncidentKeepsItsLatency lets the windows become empty or fast while the incident lasts.
 func TestSlowIncidentKeepsItsLatency(t *testing.T) {
-	slow := regexp.MustCompile(`take about ([\d.]+ s|\d\d\d ms) instead of \d\d ms`)
+	slow := regexp.MustCompile(`slow, about ([\d.]+ s|\d\d\d ms) instead of \d\d ms`)
 	for _, rate := range []float64{0, 5} {
 		for delay := time.Duration(0); delay < time.Minute; delay += 5 * time.Second {
 			f := newFleet(t, 1, 1)
@@ -456,8 +456,8 @@ func TestSlowIncidentKeepsItsLatency(t *testing.T) {
 			for range 90 {
 				f.run(time.Second)
 				for _, in := range f.watcher.Current() {
-					if in.Kind == api.IncidentSlow && !slow.MatchString(in.Cause) {
-						t.Fatalf("at %v requests a second after %v: got %q; want the slow latency", rate, delay, in.Cause)
+					if in.Kind == api.IncidentSlow && !slow.MatchString(in.Brief.Headline) {
+						t.Fatalf("at %v requests a second after %v: got %q; want the slow latency", rate, delay, in.Brief.Headline)
 					}
 				}
 			}
@@ -506,7 +506,7 @@ func TestCauseThatReturnsReopensItsIncident(t *testing.T) {
 			h[0].ConsumerCount != 1 || len(h[0].Consumers) != 1 || h[0].Consumers[0].Name != "acme" {
 			f.t.Fatalf("got %+v; want one incident that returned twice, with about %d requests of acme", h, failed)
 		}
-		f.want(h[0].Sentence(clock), `^At least [45]\d % of requests to GET /a failed intermittently from 10:0[12] to 10:(09|10)`)
+		f.want(h[0].Sentence(clock), `^At least [45]\d % of requests to GET /a failed \(10:0[12] to 10:(09|10).* It came and went`)
 		for _, e := range f.events {
 			if strings.Contains(string(e.Data)+e.Message, "acme") {
 				f.t.Errorf("an event names the consumer: %s", e.Data)

@@ -165,7 +165,7 @@ func (s *site) want(after time.Duration, pattern string) {
 	}
 }
 
-const stillSilent, silentNoMore = `critical No .* has reported since .*`, `critical No .* reported from .* only of the telemetry\.`
+const stillSilent, silentNoMore = `critical .*: no gateway reports \(since .*`, `critical .*: no gateway reported \(.* only of the telemetry\.( It came and went\.)?`
 
 func TestSilentGatewaysPageOnce(t *testing.T) {
 	for _, group := range []binnacle.Group{"", "shop"} {
@@ -176,7 +176,7 @@ func TestSilentGatewaysPageOnce(t *testing.T) {
 				s.want(4*every, "")
 				clear(s.exporters)
 				s.want(silentAfter, "")
-				s.want(10*time.Second, `critical No .* has reported since 00:0\d: an outage of a and b, or only of the telemetry\. Check that they run, .* To retire .* nodes forget NAME\.`)
+				s.want(10*time.Second, `critical .*: no gateway reports \(since 00:0\d\): an outage of a and b, or only of the telemetry\. Check that they run, .* To retire .* nodes forget NAME\.`)
 				s.stop()
 				s.start()
 				s.want(10*time.Minute, stillSilent)
@@ -231,7 +231,7 @@ func TestGroupsThatFallSilentTogetherAreOneIncident(t *testing.T) {
 		s.gateway("b", "partners", 30*time.Second)
 		s.run(3 * time.Minute)
 		clear(s.exporters)
-		s.want(2*time.Minute, `critical No gateway of group partners and group shop has reported since .*`)
+		s.want(2*time.Minute, `critical partners and shop: no gateway reports .*`)
 		covers := func(g binnacle.Group) bool {
 			return slices.ContainsFunc(s.watcher.Silences(), func(one Silence) bool {
 				return one.Group == g && time.Now().After(one.Since) && (one.Until.IsZero() || time.Now().Before(one.Until))
@@ -241,7 +241,7 @@ func TestGroupsThatFallSilentTogetherAreOneIncident(t *testing.T) {
 			s.t.Error("want the incident to stand for the alerts of its nodes, and for no others")
 		}
 		s.gateway("a", "shop", 10*time.Second)
-		s.want(time.Minute, `critical No gateway of group partners has reported since .*`)
+		s.want(time.Minute, `critical partners: no gateway reports .*`)
 		if err := s.senders.RetireGroup(s.t.Context(), "partners"); err != nil {
 			s.t.Fatal(err)
 		}
@@ -261,7 +261,7 @@ func TestRefusedExportsAreToldAsThat(t *testing.T) {
 		a := s.gateway("a", "", 10*time.Second)
 		s.run(time.Minute)
 		a.refused = true
-		s.want(80*time.Second, `critical No .*, because the manager refuses the exports: unauthenticated from 10.0.0.97; .*`)
+		s.want(80*time.Second, `critical .*, with exports refused by the manager \(.*\): unauthenticated from 10.0.0.97\. .*`)
 	})
 }
 
@@ -285,7 +285,7 @@ func (s *site) restart() {
 }
 
 func TestDeadGatewayBesideARefusedSenderIsAnOutage(t *testing.T) {
-	const outage = `critical No .* since [^,]*: an outage of .*, or only of the telemetry; the manager refuses exports from 10.0.0.97 .*`
+	const outage = `critical .*: no gateway reports \(since [^,]*: an outage of .*, or only of the telemetry; the manager has refused exports from 10.0.0.97 .*`
 	for _, group := range []binnacle.Group{"", "shop"} {
 		withSite(t, func(s *site) {
 			s.gateway("a", group, 10*time.Second)
@@ -303,7 +303,7 @@ func TestDeadGatewayBesideARefusedSenderIsAnOutage(t *testing.T) {
 }
 
 func TestRefusedExportsAreNoOutage(t *testing.T) {
-	const refusal = `critical No .*, because the manager refuses the exports.*`
+	const refusal = `critical .*, with exports refused by the manager.*`
 	withSite(t, func(s *site) {
 		a := s.gateway("a", "", 10*time.Second)
 		s.run(time.Minute)
@@ -324,7 +324,7 @@ func TestARefusalKeepsTheOutageBeforeIt(t *testing.T) {
 		a := s.gateway("a", "", 10*time.Second)
 		s.run(30 * time.Second)
 		a.refused = true
-		s.want(3*time.Minute, `critical No .*, because the manager refuses the exports.*`)
+		s.want(3*time.Minute, `critical .*, with exports refused by the manager.*`)
 		s.wantOutage(3*time.Minute + 10*time.Second)
 	})
 }
@@ -334,7 +334,7 @@ func TestIdleGatewayThatFallsSilentIsAWarning(t *testing.T) {
 		s.gateway("a", "", 10*time.Second).rate = 0
 		s.run(time.Minute)
 		clear(s.exporters)
-		s.want(80*time.Second, `warning No .* has reported since .*`)
+		s.want(80*time.Second, `warning .*: no gateway reports .*`)
 	})
 }
 
@@ -367,7 +367,7 @@ func TestOutageOutlastsItsGateway(t *testing.T) {
 		a.failed = true
 		s.run(time.Minute)
 		clear(s.exporters)
-		s.want(15*time.Minute, stillSilent+"\ncritical About 100 % of requests .* have failed since .*")
+		s.want(15*time.Minute, stillSilent+"\ncritical About 100 % of requests .* fail .*")
 	})
 }
 

@@ -34,7 +34,7 @@ func TestAnIncidentIsRecordedOnceTheStateTakesWrites(t *testing.T) {
 			if len(list) != 1 || list[0].Requests != failed {
 				t.Fatalf("got the history %+v; want one incident with %d requests", list, failed)
 			}
-			f.want(list[0].Sentence(clock), "GET /orders failed from 10:0[12] to 10:03")
+			f.want(list[0].Sentence(clock), `GET /orders failed \(10:0[12] to 10:03\)`)
 		})
 	}
 }

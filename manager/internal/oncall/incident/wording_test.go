@@ -50,6 +50,6 @@ func TestLossThatDeepens(t *testing.T) {
 		r.rate = 0
 		f.run(2 * time.Minute)
 		in := f.only(1)
-		f.want(in.Sentence(clock), "First some and then almost all")
+		f.want(in.Sentence(clock), "first some and then almost all")
 	})
 }

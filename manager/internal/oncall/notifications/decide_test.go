@@ -146,7 +146,7 @@ func TestAnIncidentStandsForItsRollout(t *testing.T) {
 	w.want(people, "RolloutFailed critical covered")
 
 	w.Now = w.list.Next
-	if n := w.want(people, "RolloutFailed critical")[0]; n.Incident.Cause != "because its gate found more errors" {
+	if n := w.want(people, "RolloutFailed critical")[0]; n.Incident.Cause != "its gate found more errors" {
 		t.Errorf("got the cause %q; want that of the gate", n.Incident.Cause)
 	}
 	if lines, alerts := w.list.ForHistory(lines); len(lines) != 1 || len(alerts) != 1 || alerts[0].Summary() != "Rollout r2 failed" {

@@ -3,11 +3,11 @@ package notifications
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
+	"github.com/binnacle-project/binnacle/internal/report/brief"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/fixedrules"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/episodes"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
@@ -58,8 +58,8 @@ func (d *decider) steadyOf(a api.Alert) (api.Incident, bool) {
 	in := d.Incidents.Steady.Incidents[rule].Incident
 	if effect := d.leniencyOf(rule); effect.Level != "" && in.Severity == api.Critical {
 		in.Severity, in.Marked = api.Warning, effect
-		in.Summary = append(slices.Clone(in.Summary), api.Phrase{Text: " " + wording.Marked(&in)})
-		in.Summary[0].Severity = api.Warning
+		in.Brief = brief.Note(in.Brief, wording.Marked(&in))
+		in.Summary = brief.Summary(&in, in.Brief)
 	}
 	return in, len(in.Summary) > 0 || !d.Incidents.Steady.Lacks(rule)
 }
@@ -177,13 +177,9 @@ func lineOfAlert(a api.Alert) api.Trouble {
 	return line
 }
 
-// lineOf leaves the time out of the sentence, because readers write it after the text.
 func lineOf(a api.Alert, in api.Incident) api.Trouble {
-	var text strings.Builder
-	for _, p := range in.Summary[1:] {
-		text.WriteString(strings.TrimSuffix(p.Text, " since "))
-	}
-	line := api.Trouble{Key: alerting.Key(a), Severity: in.Severity, Subject: in.Summary[0].Text, Text: strings.Trim(text.String(), " ."), Link: in.Link}
+	line := api.Trouble{Key: alerting.Key(a), Severity: in.Severity, Link: in.Link}
+	line.Subject, line.Text = brief.Trouble(in.Brief)
 	line.Group, line.OfService = in.Groups[0], true // It is of one group, also if its rule adds up all.
 	return line
 }

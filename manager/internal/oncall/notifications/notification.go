@@ -62,6 +62,8 @@ func (d *decider) finish(n *alerting.Notification, ended time.Time) {
 	if n.Readers == alerting.People {
 		d.retell(n)
 		n.IsCovered = d.isCovered(n.Alert)
+	} else {
+		n.IsCovered = n.Redundant && alerting.IsCovered(n.Alert, d.list.Current)
 	}
 	var over time.Time
 	if hasOwnTimes := n.IsRetold || (in.Kind != api.IncidentAlert && in.Kind != api.IncidentOther); hasOwnTimes {
@@ -110,7 +112,7 @@ func (d *decider) addCause(n *alerting.Notification) {
 	}
 	cause := r.Reason
 	if found, isOfGate := strings.CutPrefix(cause, api.GateFailed); isOfGate {
-		cause = "because its gate found " + found
+		cause = "its gate found " + found
 	}
 	n.Incident.Kind, n.Incident.Cause, n.Incident.Rollout = api.IncidentAlert, history.Clip(cause), r.ID
 }

@@ -117,6 +117,8 @@ func (s *Store) applyLocked() {
 		return
 	}
 	s.o.Notifier.SetPageURL(s.PageURL())
+	zone, _ := notify.ParseZone(s.stored().TimeZone) // One that this manager does not know is nil.
+	s.o.Notifier.SetZone(zone)
 	if err := s.o.Notifier.SetStored(s.sorted()); err != nil {
 		s.o.Log.Error("a stored receiver cannot be used; remove it, and add it again", "err", err)
 	}

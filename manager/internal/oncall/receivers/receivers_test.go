@@ -176,6 +176,24 @@ func TestFlagsWin(t *testing.T) {
 	})
 }
 
+func TestTheTimeZoneIsCheckedAndKept(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := statetest.Memory(t)
+		l := openLab(t, store, Flags{})
+		for _, change := range []api.AlertSettingsChange{{TimeZone: new(" Europe/Berlin ")}, {PageURL: new("https://page.example.com")}} {
+			_, _, err := l.changeSettings(t.Context(), change)
+			wantError(t, err, "")
+		}
+		for _, zone := range []string{"Berlin", "Local", "../etc/passwd", "+01:00"} {
+			_, _, err := l.changeSettings(t.Context(), api.AlertSettingsChange{TimeZone: &zone})
+			wantError(t, err, "is no time zone")
+		}
+		if got := openLab(t, store, Flags{}).stored().TimeZone; got != "Europe/Berlin" {
+			t.Errorf("another manager has the zone %q; want Europe/Berlin", got)
+		}
+	})
+}
+
 func TestGoogleChatWaitsForAllManagers(t *testing.T) {
 	l := openLab(t, statetest.Memory(t), Flags{})
 	chat := api.ReceiverSettings{URL: "https://chat.googleapis.com/v1/spaces/A/messages?key=k&token=t"}

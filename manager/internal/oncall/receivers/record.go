@@ -95,8 +95,11 @@ func describeFilters(r api.ReceiverSettings) string {
 	return strings.Join(parts, "; ")
 }
 
-// recordSettings notes a change of the heartbeat or the address for links.
+// recordSettings notes their change.
 func (s *Store) recordSettings(ctx context.Context, old, changed settings) {
+	if old.TimeZone != changed.TimeZone {
+		feature.Changed(ctx, "time zone", old.TimeZone, changed.TimeZone)
+	}
 	if old.PageURL != changed.PageURL {
 		feature.Changed(ctx, "page URL", old.PageURL, changed.PageURL)
 	}

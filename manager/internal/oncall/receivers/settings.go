@@ -4,18 +4,20 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting/lastcall"
+	"github.com/binnacle-project/binnacle/internal/alerting/notify"
 	"github.com/binnacle-project/binnacle/internal/auth/secreturl"
 	"github.com/binnacle-project/binnacle/internal/etag"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/heartbeat"
 )
 
-// This file keeps the heartbeat and the address for links.
+// This file keeps the heartbeat, the address for links and the time zone.
 
 const (
 	// settingsPrefix and settingsKey make their key.
@@ -28,6 +30,7 @@ const (
 
 type settings struct {
 	PageURL  string           `json:"page_url,omitempty"`
+	TimeZone string           `json:"time_zone,omitempty"`
 	Watchdog heartbeat.Stored `json:"watchdog,omitzero"`
 }
 
@@ -75,6 +78,7 @@ type Heart interface {
 func (s *Store) Settings(heart Heart) api.AlertSettings {
 	shown := api.AlertSettings{
 		PageURL:       s.PageURL(),
+		TimeZone:      s.stored().TimeZone,
 		HeartbeatHost: cmp.Or(s.o.Flags.HeartbeatHost, hostOf(s.Watchdog().URL)),
 		HeartbeatFlag: s.o.Flags.HeartbeatFlag,
 		ReadOnly:      s.whyReadOnly(),
@@ -132,6 +136,12 @@ func (s *Store) changeSettings(ctx context.Context, c api.AlertSettingsChange) (
 func (s settings) with(c api.AlertSettingsChange) (settings, error) {
 	if c.PageURL != nil {
 		s.PageURL = strings.TrimSpace(*c.PageURL)
+	}
+	if c.TimeZone != nil {
+		s.TimeZone = strings.TrimSpace(*c.TimeZone)
+		if _, err := notify.ParseZone(s.TimeZone); err != nil {
+			return s, fmt.Errorf("time_zone: %w", err)
+		}
 	}
 	if c.HeartbeatURL != nil {
 		s.Watchdog = heartbeat.Stored{URL: strings.TrimSpace(*c.HeartbeatURL), Token: strings.TrimSpace(c.HeartbeatToken)}

@@ -10,6 +10,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/brief"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/outages"
 )
@@ -163,12 +164,12 @@ func (s *Set) held(harm *api.Incident, within timerange.Span) timerange.Spans {
 }
 
 // MarkHeld returns an incident for the receivers. Its episodes that a silence fits are no news, although the silence
-// does not fit all of it. If others last, its summary begins with those.
+// does not fit all of it. If others last, its brief is about those.
 func (s *Set) MarkHeld(whole api.Incident, now time.Time) api.Incident {
 	if len(whole.Episodes) <= 1 || whole.Episodes[0].Groups != nil {
 		return whole
 	}
-	var told, held []api.Phrase
+	var told, held []api.Brief
 	whole.Episodes = slices.Clone(whole.Episodes)
 	for i, e := range whole.Episodes {
 		in := whole
@@ -183,13 +184,13 @@ func (s *Set) MarkHeld(whole api.Incident, now time.Time) api.Incident {
 		switch {
 		case !e.Until.IsZero():
 		case isHeld:
-			held = slices.Concat(held, []api.Phrase{{Text: " Silenced: "}}, e.Summary)
+			held = append(held, e.Brief)
 		default:
-			told = slices.Concat(told, []api.Phrase{{Text: " "}}, e.Summary)
+			told = append(told, e.Brief)
 		}
 	}
 	if told != nil && held != nil {
-		whole.Summary = slices.Concat(told[1:], held)
+		whole.Brief = brief.Mention(brief.Mention(told[0], "Also", told[1:]...), "Silenced", held...)
 	}
 	return whole
 }

@@ -3,9 +3,11 @@ package standby
 import (
 	"context"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/manager/access"
@@ -31,22 +33,30 @@ func (s *Standby) Feature() feature.Feature {
 	}}}
 }
 
-// run ends the silence once all awaited groups report.
+// run ends the silence for each awaited group that reports, and altogether once all do.
 func (s *Standby) run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { s.records.Run(ctx) })
-	lastMissed := s.opened
+	lastMissed := map[binnacle.Group]time.Time{}
 	for len(s.record().Awaited) > 0 && sleep.ToTick(ctx, checkEvery) == nil {
-		if len(s.missing()) > 0 {
-			lastMissed = time.Now()
+		missing := s.missing()
+		for _, g := range missing {
+			lastMissed[g] = time.Now()
+		}
+		awaited := s.record().Awaited
+		reporting := slices.DeleteFunc(slices.Clone(awaited), func(g binnacle.Group) bool {
+			hasSettled := lastMissed[g].Before(s.opened.Add(alertsAfter)) || time.Since(lastMissed[g]) >= settle
+			return slices.Contains(missing, g) || !hasSettled
+		})
+		if !s.o.State.Leads() {
 			continue
 		}
-		hasSettled := lastMissed.Sub(s.opened) < alertsAfter || time.Since(lastMissed) >= settle
-		if !hasSettled || !s.o.State.Leads() {
-			continue
+		err := s.hear(ctx, reporting)
+		if err == nil && len(reporting) == len(awaited) {
+			err = s.end(ctx, "manager", "all services of the backup report to it")
 		}
-		if err := s.end(ctx, "manager", "all services of the backup report to it"); err != nil && ctx.Err() == nil {
+		if err != nil && ctx.Err() == nil {
 			s.o.Log.Warn("could not end the silence of the restored manager; will retry", "err", err)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -44,6 +45,8 @@ type record struct {
 	IsSilent bool      `json:"silent,omitempty"`
 	// Awaited has the groups that were reporting at the backup.
 	Awaited []binnacle.Group `json:"awaited,omitempty"`
+	// Heard has since when each of those reports to this manager. Their alerts are sent from then on.
+	Heard map[binnacle.Group]time.Time `json:"heard,omitempty"`
 	// Ended is when the silence ended, if there was one.
 	Ended time.Time `json:"ended,omitzero"`
 }
@@ -121,13 +124,13 @@ func (s *Standby) takeFile(ctx context.Context) error {
 
 func (s *Standby) record() record { return s.records.All()[key] }
 
-// IsSilent reports whether the manager must use no receiver, and send no heartbeat.
+// IsSilent reports whether the manager must send no heartbeat, and only the alerts of the groups that it has heard.
 func (s *Standby) IsSilent() bool { return s.record().IsSilent }
 
 // Voice implements notify.Options.Voice.
 func (s *Standby) Voice() notify.Voice {
 	r := s.record()
-	return notify.Voice{IsSilent: r.IsSilent, Since: r.Ended, Mark: r.Mark}
+	return notify.Voice{IsSilent: r.IsSilent, Since: r.Ended, Heard: r.Heard, Mark: r.Mark}
 }
 
 // missing returns the awaited groups that do not report to this manager.
@@ -148,16 +151,41 @@ func (s *Standby) Explain() string {
 		return ""
 	}
 	text := "is silent, because it was restored from a backup of " + r.Backup.Format("2006-01-02 15:04 MST") +
-		" and may be a copy. It sends no alerts and no heartbeats until "
-	var names []string
-	directory := s.o.Services()
-	for _, g := range s.missing() {
-		names = append(names, directory.NameOf(g))
+		" and may be a copy. It sends no alerts"
+	if len(r.Heard) > 0 {
+		text += " but those of " + s.list(slices.Sorted(maps.Keys(r.Heard))) + ","
 	}
-	if len(names) > 0 {
-		text += "it hears from " + services.List(names) + ", or "
+	text += " and no heartbeats until "
+	if missing := s.missing(); len(missing) > 0 {
+		text += "it hears from " + s.list(missing) + ", or "
 	}
 	return text + "an admin runs `binnacle restore confirm`"
+}
+
+func (s *Standby) list(groups []binnacle.Group) string {
+	var names []string
+	directory := s.o.Services()
+	for _, g := range groups {
+		names = append(names, directory.NameOf(g))
+	}
+	return services.List(names)
+}
+
+// hear ends the silence for some groups, unless it has ended for them.
+func (s *Standby) hear(ctx context.Context, groups []binnacle.Group) error {
+	s.ending.Lock()
+	defer s.ending.Unlock()
+	r := s.record()
+	heard := map[binnacle.Group]time.Time{}
+	for _, g := range groups {
+		heard[g] = time.Now().UTC()
+	}
+	maps.Copy(heard, r.Heard)
+	if !r.IsSilent || len(heard) == len(r.Heard) {
+		return nil
+	}
+	r.Heard = heard
+	return s.records.Write(state.Urgent(ctx), map[string]*record{key: &r})
 }
 
 // end ends the silence, if there is one.

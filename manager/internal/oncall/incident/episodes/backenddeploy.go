@@ -8,6 +8,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/backenddeploys"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
@@ -32,18 +33,36 @@ func (m *maker) nameBackendDeploys() {
 		if found.ID != 0 {
 			e.Change = slices.Concat(e.Change, alerting.BackendDeployPhrases(found))
 		}
+		e.noteChanged(e.change.At, found.Started)
 	}
+}
+
+// noteChanged keeps the latest of some times of changes that lie in the first export of an episode.
+func (e *episode) noteChanged(times ...time.Time) {
+	before := e.Changed
+	e.Changed = time.Time{}
+	for _, t := range append(times, before) {
+		if t.After(timerange.Later(e.Since, e.Changed)) && t.Sub(e.Since) <= max(e.figures.blur, e.startSlack()) {
+			e.Changed = t.UTC()
+		}
+	}
+	if !e.Changed.Equal(before) {
+		e.Summarize()
+	}
+}
+
+// startSlack returns how much later than its start the first harm of an episode can be, at the end of that export.
+func (e *episode) startSlack() time.Duration {
+	return max((e.figures.blur-tally.Step)/2, harm.ExportInterval) + harm.Tick
 }
 
 // backendDeployBefore returns the zero value if there is none.
 func (m *maker) backendDeployBefore(g binnacle.Group, e *episode) api.BackendDeploy {
-	// The start of an episode is that of an export, and its first harm can lie at the end of that.
-	slack := max((e.figures.blur-tally.Step)/2, harm.ExportInterval) + harm.Tick
 	for _, d := range slices.Backward(m.BackendDeploys) {
 		if e.Since.Sub(d.Started) > deployedWithin {
 			break
 		}
-		surelyBefore := earliestOf(d).Add(-slack)
+		surelyBefore := earliestOf(d).Add(-e.startSlack())
 		if d.Group == g && !e.Since.Before(surelyBefore) && m.isOwnDeploy(e, d) && !m.hadSameHarm(g, e, surelyBefore) {
 			return d
 		}

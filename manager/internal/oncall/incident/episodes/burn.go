@@ -158,13 +158,13 @@ func (m *maker) beginBurn(o *api.Objective) *Incident {
 	in.IsPast, e.isSettled = false, false
 	in.closed, e.detected = time.Time{}, m.Now
 
-	subject := m.Names.GroupNames(e.Groups)
+	budget, service := "the error budget", m.Names.ServiceOf(e.Groups)
 	if method, route, ok := strings.Cut(o.Name, " "); ok {
 		e.Endpoints = []api.IncidentEndpoint{{Group: o.Group, Method: method, Route: route}}
 		e.EndpointCount = 1
-		subject = o.Name + " in " + subject
+		budget += " of " + o.Name
 		if !m.Names.SeveralGroups {
-			subject = o.Name
+			service = ""
 		}
 	}
 	bad := "failed"
@@ -173,7 +173,8 @@ func (m *maker) beginBurn(o *api.Objective) *Incident {
 	}
 	e.Kind, e.Severity, in.Severity = api.IncidentBurn, api.Critical, api.Critical
 	e.Link = objectives.Link(o.ObjectiveID)
-	e.Wording = wording.Parts{Subject: "The error budget of " + subject, Present: "has been burning fast", Past: "burned fast"}
+	burns := wording.Clause{Subject: budget, Present: "burns fast", Past: "burned fast"}
+	e.Wording = wording.Parts{Clause: burns, Service: service, Recovery: budget + " no longer burns fast"}
 	e.Cause = fmt.Sprintf("%s %% of requests %s, and the objective allows %s %%",
 		words.Number(100*float64(o.LastMinutes.Bad())/float64(o.LastMinutes.Requests), 2), bad, words.Number(100-o.Target, 3))
 	e.Summarize()

@@ -29,12 +29,10 @@ func (m *maker) describe(in *Incident, e *episode) {
 	got.Incident, got.Wording, got.Size = wording.Describe(findings, names, m.Agents[in.Serial])
 	m.takeTracedCause(e, findings.Lead(), names, &got)
 	got.Since = e.Since
-	if got.Wording.Past == wording.Failed {
-		got.Wording.Subject = wording.Estimated(got.Wording.Subject)
-	}
 	m.takeShare(e, &got)
 	without := e.severityAfter(got.Severity, in.released.IsZero() || in.released.Equal(m.Now))
 	got.Severity, got.Marked = m.withMarks(in, e, without)
+	e.isImminent = got.Severity == api.Warning && m.nearsVital(in, e)
 	if got.Severity == e.Severity {
 		e.setMarked(got.Marked)
 	} else if got.Severity == api.Critical {
@@ -127,7 +125,8 @@ func (m *maker) takeShare(e *episode, r *history.Record) {
 		r.AtEndpoints = append(r.AtEndpoints, uint64(got.atEndpoints[at]+harm.HalfRequest))
 	}
 	r.Size.Share, r.Size.Endpoints = got.Share, len(all)
-	r.Wording.Subject = m.Names.Measured(&result, got.shape.kind, e.consumers(), r.Groups)
+	m.Names.SetMeasured(&r.Wording, &r.Incident, &result, e.consumers())
+	r.Wording.Usual = wording.UsualShare(&result, got.shape.kind)
 	r.Summarize()
 }
 

@@ -56,8 +56,8 @@ type episode struct {
 	// exposures has what it has done at each endpoint, and raised is when it became critical.
 	exposures []importance.Exposure
 	raised    time.Time
-	// isOptional says that marks keep it from becoming critical.
-	isOptional bool
+	// isOptional says that marks keep it from becoming critical, and isImminent that they are about to make it so.
+	isOptional, isImminent bool
 
 	// searches find its requests at each of its endpoints.
 	searches []api.RequestQuery

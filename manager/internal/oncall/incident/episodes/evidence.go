@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -114,7 +115,7 @@ func (m *maker) takeTracedCause(e *episode, lead *harm.Finding, names wording.Na
 		got.Cause += ", passed to clients as " + strconv.Itoa(lead.Status)
 	}
 	// A search reads only the newest requests, but the sentence is about all since the start.
-	if t.earlier != "" {
+	if !strings.Contains(got.Cause, t.earlier) {
 		got.Cause += "; earlier also " + t.earlier
 	}
 }

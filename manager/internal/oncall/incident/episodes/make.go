@@ -209,13 +209,13 @@ func (in *Incident) combine(recordOf func(*episode) history.Record) history.Reco
 	r.ReportedUsers = in.ReportedUsers
 	r.UserLinks = in.UserLinks
 	r.CriticalBecause = ""
-	if r.Until.IsZero() && in.CriticalBecause != "" {
+	if r.Until.IsZero() {
 		r.CriticalBecause = in.CriticalBecause
-		r.Summary = append(slices.Clip(r.Summary), api.Phrase{Text: " " + r.WhyCritical()})
 	}
 	count := r.ConsumerCount
 	r.SetHarm(all)
 	r.ConsumerCount = max(r.ConsumerCount, count)
+	r.Summarize()
 	return r
 }
 

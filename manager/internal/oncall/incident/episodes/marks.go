@@ -193,6 +193,16 @@ func (m *maker) withMarks(in *Incident, e *episode, without api.Severity) (api.S
 	return api.Warning, api.MarkEffect{}
 }
 
+// nearsVital reports whether harm at a vital endpoint will have lasted long enough, and been reported, before a new
+// warning must go out.
+func (m *maker) nearsVital(in *Incident, e *episode) bool {
+	isSustainedInTime := !e.Since.Add(importance.VitalTime + harm.ExportInterval).After(e.detected.Add(imminentWithin))
+	isVital := func(x importance.Exposure) bool { return m.Marks.IsVital(in.Group, x.Method, x.Route) }
+	harmsClients := slices.ContainsFunc(e.findings, func(f harm.Finding) bool { return f.HarmsClients() })
+	isEnough := e.figures.Share >= leastSustained(e.figures.usual) && !e.figures.MayHaveEnded()
+	return isSustainedInTime && isEnough && harmsClients && slices.ContainsFunc(e.exposures, isVital)
+}
+
 // setMarked notes what marks have done to an episode. People hear of it again if it is no longer lowered.
 func (e *episode) setMarked(effect api.MarkEffect) {
 	if effect == e.Marked {

@@ -54,8 +54,8 @@ func (in *Incident) noteDoubts(now time.Time) {
 	var isImminent bool
 	for _, e := range in.episodes {
 		findings = append(findings, e.findings...)
-		mayBeCritical := !e.isOptional && slices.ContainsFunc(e.findings, func(f harm.Finding) bool { return f.IsImminent })
-		isImminent = isImminent || mayBeCritical
+		isNear := (e.isImminent && e.lasts()) || slices.ContainsFunc(e.findings, func(f harm.Finding) bool { return f.IsImminent })
+		isImminent = isImminent || (isNear && !e.isOptional)
 	}
 	isYoung := now.Sub(in.episodes[0].detected) < imminentWithin
 	in.IsImminent = isYoung && in.Severity == api.Warning && isImminent

@@ -28,7 +28,10 @@ const (
 
 	silentLink      = "/nodes"
 	adviceOnSilence = "Check that they run, and that they reach the manager. To retire a gateway, run: binnacle nodes forget NAME"
+	adviceOnRefusal = "To see what to change, run: binnacle senders"
 )
+
+var noGatewayReports = wording.Clause{Subject: "no gateway", Present: "reports", Past: "reported"}
 
 // Gateways is what the manager has found of the gateways of a group.
 type Gateways struct {
@@ -140,21 +143,18 @@ func (m *maker) describeSilent(e *episode, silent senders.Reporting) {
 		return
 	}
 	e.Refused = time.Time{}
-	e.Wording = wording.Parts{Subject: silentSubject(m.Names, []binnacle.Group{silent.Group}), Present: "has reported", Past: "reported"}
+	e.Wording = wording.Parts{Clause: noGatewayReports, Service: m.Names.ServiceOf([]binnacle.Group{silent.Group}), Recovery: "the gateways report again"}
 	e.Cause = outageOf(m.Names, silent.Gateways)
 	switch r := silent.Refusal; {
 	case silent.Cause == senders.CauseRefusal:
 		e.Refused = cmp.Or(refused, e.Returned, e.Since) // An outage before its last return stays one.
-		e.Wording.Where = ", because the manager refuses the exports"
-		e.Cause = fmt.Sprintf("%s from %s; binnacle senders says what to change", strings.ReplaceAll(r.Reason, "_", " "), r.Address)
+		e.Wording.Where = ", with exports refused by the manager"
+		e.Cause = fmt.Sprintf("%s from %s", strings.ReplaceAll(r.Reason, "_", " "), r.Address)
+		e.Wording.Advice = adviceOnRefusal
 	case r != nil:
-		e.Cause += fmt.Sprintf("; the manager refuses exports from %s (%s)", r.Address, strings.ReplaceAll(r.Reason, "_", " "))
+		e.Cause += fmt.Sprintf("; the manager has refused exports from %s (%s)", r.Address, strings.ReplaceAll(r.Reason, "_", " "))
 	}
 	e.Summarize()
-}
-
-func silentSubject(names wording.Names, groups []binnacle.Group) string {
-	return "No gateway of " + names.GroupNames(groups)
 }
 
 // outageOf returns the cause of the silence of some gateways.
@@ -237,11 +237,11 @@ func sumUpSilent(r *history.Record, names wording.Names) {
 		r.Returned = timerange.Later(r.Returned, one.Returned)
 		r.Ending = cmp.Or(r.Ending, one.Ending)
 	}
-	r.Wording.Subject = silentSubject(names, groups)
+	r.Wording.Clause, r.Wording.Service = noGatewayReports, names.ServiceOf(groups)
 	if len(named) > 1 && lead.RefusedSince().IsZero() {
 		r.Cause = outageOf(names, gateways)
 	}
-	r.Wording.Advice = adviceOnSilence
+	r.Wording.Advice = cmp.Or(r.Wording.Advice, adviceOnSilence)
 	r.Until = time.Time{}
 	r.Link = silentLink
 	if hasEnded {

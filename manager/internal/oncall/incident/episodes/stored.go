@@ -65,6 +65,7 @@ func Resume(stored []*history.Stored, now time.Time, resume func(c harm.Cause, h
 func (s *State) episodeFrom(r history.Record, written time.Time) *episode {
 	r.Parts = nil
 	if r.CriticalBecause != "" { // That sentence is of the incident, which adds it again.
+		r.CriticalBecause = ""
 		r.Summarize()
 	}
 	if r.Scopes == nil { // an earlier version has counted causes that it does not list

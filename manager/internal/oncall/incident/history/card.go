@@ -6,20 +6,22 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
+	"github.com/binnacle-project/binnacle/internal/report/brief"
 )
 
 // MakeCard returns what all views show of a record with its episodes. It names no consumer.
 func (r *Record) MakeCard() api.IncidentCard {
-	// The first sentence ends with the place and a colon, the cause, and a period.
-	const causeAndPeriod = 2
-
-	card := api.IncidentCard{State: r.state(), Worst: r.Severity, Cause: r.Cause, Harm: r.makeHarm()}
+	card := api.IncidentCard{State: r.state(), Worst: r.Severity, Start: r.Start(), Cause: r.Cause, Harm: r.makeHarm()}
 	card.Programs = r.programCheck()
 	card.Times = api.CertaintyOf(r.OfTraffic(), false)
-	at := slices.IndexFunc(r.Summary, func(p api.Phrase) bool { return strings.HasSuffix(p.Text, ": ") })
-	if r.OfTraffic() && at >= 0 && at+causeAndPeriod < len(r.Summary) {
-		card.Cause = strings.TrimLeft(r.Summary[at].Text, ",: ") + r.Summary[at+1].Text
-		card.Findings = r.Summary[at+causeAndPeriod+1:]
+	if where := strings.TrimPrefix(r.Wording.Where, ", "); where != "" {
+		card.Cause = where + ": " + r.Cause
+	}
+	if text := api.OriginSentence(r.Origins); text != "" {
+		card.Findings = brief.Words(" " + text)
+	}
+	if note := brief.Line(r.Brief, api.BriefNote); note != nil && r.OfTraffic() {
+		card.Findings = slices.Concat(card.Findings, brief.Words(" "), note, brief.Words("."))
 	}
 	if r.Marked.Lowered {
 		card.Worst = api.Critical

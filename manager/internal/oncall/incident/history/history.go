@@ -216,7 +216,7 @@ func (h *History) write(ctx context.Context, now time.Time, entries []entry) (sk
 			return skipped, fmt.Errorf("encode incident %s: %w", e.Key, err)
 		}
 		message := e.Sentence(wording.UTCClock)
-		if e.kind == events.IncidentEnded && e.Wording == (wording.Parts{}) {
+		if e.kind == events.IncidentEnded && !e.hasParts() {
 			message = "Ended: " + message
 		}
 		if _, err := h.events.Append(ctx, api.Event{Kind: e.kind, Group: e.Group, Actor: "manager", Message: message, Data: data}); err != nil {

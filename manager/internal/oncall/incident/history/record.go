@@ -12,7 +12,6 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
-	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/harmfilter"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/failures"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/importance"
@@ -55,6 +54,8 @@ type Record struct {
 	Refused time.Time `json:"refused,omitzero"`
 	// Returned is when its cause last came back, or zero.
 	Returned time.Time `json:"returned,omitzero"`
+	// Changed is the time of the change that an episode names, if that lies within its first export; see Start.
+	Changed time.Time `json:"changed,omitzero"`
 	// Pauses has the time before each return. Its share leaves them out.
 	Pauses []Pause `json:"pauses,omitempty"`
 
@@ -193,39 +194,6 @@ func (r *Record) CountsByKind() (counts api.HarmCounts) {
 	return api.HarmCounts{api.HarmSlow: slow}.Plus(api.HarmCounts{r.Wording.HarmKind(r.Kind): r.Requests - slow})
 }
 
-// MakeTitle says what is wrong and where, in words that stay true after the end.
-func (r *Record) MakeTitle() string {
-	const maxTitle = 120
-	what := map[api.IncidentKind]string{api.IncidentFailing: "Failed requests", api.IncidentSlow: "Slow requests", api.IncidentNoTraffic: "Missing requests"}[r.Kind]
-	// The subject of the traffic's sentences is a quantity of requests, and then their place.
-	if _, place, ok := strings.Cut(r.Wording.Subject, "equests "); ok && what != "" {
-		if harm, ok := strings.CutPrefix(r.Wording.Past, "were "); ok && harm != "" {
-			what = strings.ToUpper(harm[:1]) + harm[1:] + " requests"
-		}
-		if r.Wording.Past == wording.HadClientErrors {
-			what = "Client errors of requests"
-		}
-		return words.Clip(what+" "+place, maxTitle) + r.otherEndpoints()
-	}
-	subject, rest, _ := strings.Cut(r.Sentence(wording.UTCClock), ": ")
-	if r.Kind == api.IncidentAlert {
-		subject = rest
-	} else if r.Wording.Subject != "" {
-		subject = r.Wording.Subject + " " + r.Wording.Past
-	}
-	return words.Clip(strings.TrimSuffix(subject, "."), maxTitle)
-}
-
-// otherEndpoints counts the endpoints of the episodes that the sentence is not about, because the incident's requests
-// include theirs. It returns "" if there are none.
-func (r *Record) otherEndpoints() string {
-	others := r.EndpointCount - r.Size.Endpoints
-	if len(r.Parts) < 2 || r.Size.Endpoints == 0 || others <= 0 {
-		return ""
-	}
-	return ", and harm at " + words.Plural(others, "other endpoint")
-}
-
 // Replaces reports whether the history should keep r instead of old: it is worse, or knows better
 // what the cause is.
 func (r *Record) Replaces(old *Record) bool {
@@ -277,7 +245,7 @@ func (r Record) differsFrom(old Record) bool {
 	return !bytes.Equal(encode(r), encode(old))
 }
 
-// End sets the end of an incident, and puts its sentence into the past.
+// End sets the end of an incident.
 func (r *Record) End(at time.Time) {
 	r.Until = timerange.Later(at.UTC(), r.Since.Add(time.Second))
 	if r.FormerOrigins != nil {
@@ -293,14 +261,13 @@ func (r *Record) End(at time.Time) {
 		}
 		all := Combine(r.Parts)
 		r.DescribeAs(&all)
-		r.Summary = all.Summary
 		r.Change = all.Change
 		r.Rollout = all.Rollout
 		r.BackendDeploy = all.BackendDeploy
 		r.Origins = all.Origins
 		return
 	}
-	if r.Wording == (wording.Parts{}) {
+	if !r.hasParts() {
 		return
 	}
 	wording.PinLinks(&r.Incident)
@@ -318,7 +285,7 @@ type Scope struct {
 
 // MarkInexact says in the sentence that exports were lost or misdated.
 func (r *Record) MarkInexact() {
-	if r.Wording.Subject != "" {
+	if r.hasParts() {
 		r.Wording.Inexact = true
 		r.Summarize()
 	}
@@ -326,9 +293,6 @@ func (r *Record) MarkInexact() {
 
 // IsUnreported reports whether r is about silent gateways.
 func (r *Record) IsUnreported() bool { return strings.HasPrefix(r.Key, UnreportedPrefix) }
-
-// Summarize writes the Summary of a record.
-func (r *Record) Summarize() { r.Summary = r.Wording.Phrases(&r.Incident, r.Returned) }
 
 const (
 	// KeyPrefix begins the keys of incidents in the traffic.

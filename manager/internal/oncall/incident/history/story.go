@@ -9,7 +9,6 @@ import (
 	"github.com/binnacle-project/binnacle/internal/alerting"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
-	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -25,14 +24,11 @@ func (r *Record) AllParts() []Record {
 }
 
 // Combine returns the record of some episodes, without counts. Its fields are those of the episodes that last, or else
-// of all, and the worst of those leads. Its summary has a sentence for each episode.
+// of all, and the worst of those leads.
 func Combine(parts []Record) Record {
 	all := ranked(parts)
 	r := all[0]
-	for i, p := range all[1:] {
-		if i+1 < harm.MaxNamed {
-			r.Summary = slices.Concat(r.Summary, []api.Phrase{{Text: " "}}, p.Summary)
-		}
+	for _, p := range all[1:] {
 		r.Since = timerange.Earlier(r.Since, p.Since)
 		r.Counted = timerange.Later(r.Counted, p.Counted)
 		r.Groups = harm.Union(r.Groups, p.Groups)
@@ -61,9 +57,6 @@ func Combine(parts []Record) Record {
 		endpoints := harm.Union(r.Endpoints, p.Endpoints)
 		r.Endpoints = endpoints[:min(len(endpoints), harm.MaxListed)]
 		r.EndpointCount = max(r.EndpointCount, p.EndpointCount, len(endpoints))
-	}
-	if more := len(all) - harm.MaxNamed; more > 0 {
-		r.Summary = append(r.Summary, api.Phrase{Text: " Its page lists " + words.Plural(more, "further episode") + "."})
 	}
 	r.Announced, r.Scopes, r.AtEndpoints, r.Selections = time.Time{}, nil, nil, nil
 	r.SetExposures(nil)
@@ -106,12 +99,24 @@ func (r *Record) tellsMore(old *Record) bool {
 func (r Record) Show() api.Incident {
 	r.Groups = services.OfIncident(r.Incident)
 	r.Title = r.MakeTitle()
+	r.Brief = r.MakeBrief()
 	r.SetEpisodes()
+	for i, p := range r.shownParts() {
+		r.Episodes[i].Brief = p.MakeBrief()
+	}
 	r.Card = r.MakeCard()
 	if why := r.Wording.Traced; why != "" {
 		r.TracedCause = why.Describe().Text
 	}
 	return r.Incident
+}
+
+// shownParts returns the record of each of Episodes.
+func (r *Record) shownParts() []Record {
+	if len(r.SilentGroups) > 1 {
+		return r.SilentGroups[:len(r.Episodes)]
+	}
+	return r.AllParts()[:len(r.Episodes)]
 }
 
 // SetEpisodes sets the episodes of an incident of the traffic. While it lasts, it is as severe as they are at present.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/brief"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
@@ -39,7 +40,7 @@ func observations(old, r *Record, now time.Time) (list []api.TimelineEntry) {
 	}
 	for i, p := range r.Parts {
 		if i >= max(known, 1) {
-			add(p.Since, "episode", fmt.Sprintf("Episode %d began with the severity %s. %s", i+1, p.Severity, p.observed()))
+			add(p.Start(), "episode", fmt.Sprintf("Problem %d began with the severity %s. %s", i+1, p.Severity, p.observed()))
 		}
 	}
 	switch {
@@ -67,10 +68,11 @@ func observations(old, r *Record, now time.Time) (list []api.TimelineEntry) {
 
 // observed says what a record is about, without times.
 func (r *Record) observed() string {
-	if w := r.Wording; w != (wording.Parts{}) {
-		return sentence(w.Subject + " " + w.Past + w.Where + ": " + r.Cause)
+	if !r.hasParts() {
+		return sentence(r.MakeTitle())
 	}
-	return sentence(r.MakeTitle())
+	b := api.Brief{Service: r.Wording.Service, Headline: r.Wording.Headline(true)}
+	return sentence(brief.Text(brief.Sentence(brief.With(b, api.BriefCause, brief.Words(r.Cause))), wording.UTCClock))
 }
 
 // extend adds entries to a timeline. Of the manager's own, it keeps the first and the latest.

@@ -21,7 +21,7 @@ func describeCause(f *harm.Finding, backends []binnacle.BackendID) string {
 		text += ", passed to clients as " + strconv.Itoa(f.Status)
 	}
 	if f.Flood != "" {
-		text += ", because one consumer floods it"
+		text += ", because of a flood by one consumer"
 	}
 	return text
 }
@@ -82,23 +82,17 @@ func FailureCause(s harm.Symptom, backends []binnacle.BackendID) string {
 	return text + then
 }
 
-// slowCause compares the latency with the usual one, and names the backends that are slow too.
-func slowCause(f *harm.Finding, backends []binnacle.BackendID) string {
-	text := "they take more than twice the usual time"
-	if f.Took > 0 {
-		// The figure comes from a histogram, whose buckets can be seconds wide.
-		text = fmt.Sprintf("they take about %s instead of %s", duration(f.Took), duration(f.Usually))
+// latency compares that of the worst endpoint with the usual one.
+func latency(f *harm.Finding) string {
+	if f.Took == 0 {
+		return "over twice the usual time"
 	}
-	if f.Took > 0 && len(f.Endpoints) > 1 {
-		text += " at " + f.Endpoints[0].Method + " " + f.Endpoints[0].Route
+	// The figure comes from a histogram, whose buckets can be seconds wide.
+	text := fmt.Sprintf("about %s instead of %s", duration(f.Took), duration(f.Usually))
+	if len(f.Endpoints) > 1 {
+		return "up to " + text
 	}
-	switch len(backends) {
-	case 0:
-		return text
-	case 1:
-		return backendNames(backends) + " is slow, and " + text
-	}
-	return backendNames(backends) + " are slow, and " + text
+	return text
 }
 
 func twoDigits(v float64) string {

@@ -16,14 +16,8 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
-const (
-	// unreported ends a cause that the manager had to infer.
-	unreported = "the gateway does not report the reason"
-	// Failed is the past verb of requests whose clients got a 5xx.
-	Failed = "failed"
-	// HadClientErrors is the past verb of requests whose clients got a backend's 4xx.
-	HadClientErrors = "had client errors"
-)
+// unreported ends a cause that the manager had to infer.
+const unreported = "the gateway does not report the reason"
 
 // Names says what nodes, backends and groups are called in a sentence.
 type Names struct {
@@ -75,26 +69,31 @@ func Describe(all harm.Cluster, n Names, agent string) (api.Incident, Parts, har
 	if !lead.Symptom.Derived || lead.Symptom.Reason == reason.NoRoute { // Any gateway shows that a request has no route.
 		in.Reason = string(lead.Symptom.Reason)
 	}
-	target, where := n.target(c, &in, endpoints)
 	n.SetBackendNames(&in)
 	backends := n.WithServices(in.Backends)
-	w := Parts{Where: where, Named: !slices.Equal(backends, in.Backends)}
+	w := Parts{Clause: verbs[lead.HarmKind()], Where: n.where(&in), Named: !slices.Equal(backends, in.Backends)}
+	h := harmed{quantity(s.Share), len(harm.Places(c, func(s harm.Subject) string { return s.Consumer })), endpoints}
 	switch in.Kind {
 	case api.IncidentSlow:
-		w.Subject = "Requests " + target
-		w.Present, w.Past = verbsOf(api.HarmSlow)
-		if s.Share < harm.Majority {
-			w.Subject = quantity(s.Share) + " " + target
+		w.Clause, w.Latency = verbs[api.HarmSlow], latency(lead)
+		if s.Share >= harm.Majority {
+			h.quantity = "requests"
 		}
-		in.Cause = slowCause(lead, backends)
+		if len(backends) > 0 {
+			in.Cause = "slow responses from " + backendNames(backends)
+		}
 	case api.IncidentNoTraffic:
-		w, in.Cause = silenceWording(c, s.Share, target)
+		w.Clause, h.quantity = absence(c, s.Share)
+		w.Where, w.Usual = "", usualRate(c)
+		in.Cause = "unknown, the gateways kept reporting"
 	default:
-		w.Subject = quantity(s.Share) + " " + target
-		w.Present, w.Past = verbsOf(lead.HarmKind())
+		if lead.HarmKind() == api.HarmFailed && s.Share >= nearlyAllWording { // The store has not confirmed it.
+			h.quantity = "about 100 % of requests"
+		}
 		w.Others = describeOthers(others, endpoints)
 		in.Cause = describeCause(lead, backends)
 	}
+	n.locate(&w, &in, h)
 	in.Backends = in.Backends[:min(len(in.Backends), maxBackendsListed)]
 	in.Nodes = in.Nodes[:min(len(in.Nodes), harm.MaxListed)]
 	return in, w, s
@@ -125,8 +124,9 @@ func describeOthers(others harm.Cluster, named []harm.Subject) Clause {
 		alike := slices.DeleteFunc(slices.Clone(others), func(f harm.Finding) bool { return f.Symptom.Class != others[i].Symptom.Class })
 		endpoints := slices.DeleteFunc(alike.Endpoints(), func(e harm.Subject) bool { return slices.Contains(named, e) })
 		if len(endpoints) > 0 {
-			present, past := verbsOf(others[i].HarmKind())
-			return Clause{"Requests to " + endpointNames(endpoints), present, past}
+			c := verbs[others[i].HarmKind()]
+			c.Subject = "Requests to " + endpointNames(endpoints)
+			return c
 		}
 	}
 	return Clause{}
@@ -137,45 +137,8 @@ func (n Names) GroupNames(groups []binnacle.Group) string {
 	return Named(groups, "service", n.Services.Describe)
 }
 
-// endpointNames names an endpoint once, although several groups may have it.
-func endpointNames(endpoints []harm.Subject) string {
-	var distinct []string
-	isListed := map[string]bool{}
-	for _, e := range endpoints {
-		if name := e.Method + " " + e.Route; !isListed[name] {
-			isListed[name] = true
-			distinct = append(distinct, name)
-		}
-	}
-	return Named(distinct, "endpoint", func(name string) string { return name })
-}
-
-// to names some endpoints of some groups, such as "to GET /orders".
-func (n Names) to(endpoints []harm.Subject, groups []binnacle.Group) string {
-	switch {
-	case len(endpoints) == 0:
-		return "to " + n.GroupNames(groups)
-	case n.SeveralGroups:
-		return "to " + endpointNames(endpoints) + " in " + n.GroupNames(groups)
-	}
-	return "to " + endpointNames(endpoints)
-}
-
-// ofTo is to for the requests of some consumers, or of all for 0.
-func (n Names) ofTo(consumers int, endpoints []harm.Subject, groups []binnacle.Group) string {
-	whose := "of " + words.Agree(consumers, "one consumer", words.Plural(consumers, "consumer"))
-	switch {
-	case consumers == 0:
-		return n.to(endpoints, groups)
-	case len(endpoints) == 0 && !n.SeveralGroups: // The requests of a consumer that is locked out have no endpoints.
-		return whose
-	}
-	return whose + " " + n.to(endpoints, groups)
-}
-
-// target names the requests that a share is one of. where follows the time.
-func (n Names) target(c harm.Cluster, in *api.Incident, endpoints []harm.Subject) (target, where string) {
-	target = n.ofTo(len(harm.Places(c, func(s harm.Subject) string { return s.Consumer })), endpoints, in.Groups)
+// where names the gateways and the clients to which an incident is confined; see Parts.Where.
+func (n Names) where(in *api.Incident) string {
 	var only []string
 	if in.Revision != 0 {
 		only = append(only, fmt.Sprintf("with revision %d", in.Revision))
@@ -187,12 +150,13 @@ func (n Names) target(c harm.Cluster, in *api.Incident, endpoints []harm.Subject
 		only = append(only, "on "+Named(in.Nodes, "node", n.Node))
 	}
 	if len(only) == 0 {
-		return target, ""
+		return ""
 	}
-	return target, ", only " + strings.Join(only, " ")
+	return ", only " + strings.Join(only, " ")
 }
 
-func silenceWording(c harm.Cluster, share float64, target string) (w Parts, cause string) {
+// absence returns the verbs and the quantity for a share of missing requests.
+func absence(c harm.Cluster, share float64) (Clause, string) {
 	const (
 		// A loss of nine tenths is still told as a percentage.
 		almostNoneShare = 0.95
@@ -200,6 +164,20 @@ func silenceWording(c harm.Cluster, share float64, target string) (w Parts, caus
 		noneShare = 0.99
 	)
 
+	arrive := Clause{Present: "arrive", Past: "arrived"}
+	switch {
+	case share < almostNoneShare:
+		return verbs[api.HarmMissing], quantity(share)
+	case slices.ContainsFunc(c, harm.Finding.BeganAsPartialLoss):
+		return verbs[api.HarmMissing], "first some and then almost all requests"
+	case share < noneShare:
+		return arrive, "almost no requests"
+	}
+	return arrive, "no requests"
+}
+
+// usualRate returns that of some missing requests.
+func usualRate(c harm.Cluster) string {
 	var rate, ofGroup float64
 	rates := map[harm.Subject]float64{} // a further loss at a place is a part of the first
 	for _, f := range c {
@@ -209,45 +187,38 @@ func silenceWording(c harm.Cluster, share float64, target string) (w Parts, caus
 			ofGroup = max(ofGroup, f.Rate)
 		}
 	}
-	rate = cmp.Or(ofGroup, rate)
-	w = Parts{Subject: "No requests " + target, Present: "have arrived", Past: "arrived"}
-	if share < almostNoneShare {
-		w = Parts{Subject: quantity(share) + " " + target, Present: "have been missing", Past: "were missing"}
-	} else if slices.ContainsFunc(c, harm.Finding.BeganAsPartialLoss) {
-		w = Parts{Subject: "First some and then almost all requests " + target, Present: "have been missing", Past: "were missing"}
-	} else if share < noneShare {
-		w.Subject = "Almost no requests " + target
-	}
+	text := "about " + twoDigits(cmp.Or(ofGroup, rate)) + " per second"
 	if c[0].NeverBegan {
-		return w, "earlier days had about " + twoDigits(rate) + " per second at this time, and the gateways are still reporting"
+		return text + " at this time on earlier days"
 	}
-	return w, "there were about " + twoDigits(rate) + " per second before, and the gateways are still reporting"
+	return text + " before"
 }
 
-// verbs has what happens to requests, in the present and the past, by the kind of their harm.
-var verbs = map[api.HarmKind][2]string{
-	api.HarmFailed:      {"have " + Failed, Failed},
-	api.HarmIncomplete:  {"have been incomplete", "were incomplete"},
-	api.HarmUnanswered:  {"have gone unanswered", "went unanswered"},
-	api.HarmRejected:    {"have been rejected", "were rejected"},
-	api.HarmClientError: {"have " + HadClientErrors, HadClientErrors},
-	api.HarmRedirected:  {"have been redirected", "were redirected"},
-	api.HarmEmpty:       {"have had empty responses", "had empty responses"},
-	api.HarmSlow:        {"have been slow", "were slow"},
+// verbs has what happens to requests, while it lasts and afterwards, by the kind of their harm.
+var verbs = map[api.HarmKind]Clause{
+	api.HarmFailed:      {Present: "fail", Past: "failed"},
+	api.HarmIncomplete:  {Present: "are incomplete", Past: "were incomplete"},
+	api.HarmUnanswered:  {Present: "go unanswered", Past: "went unanswered"},
+	api.HarmRejected:    {Present: "are rejected", Past: "were rejected"},
+	api.HarmClientError: {Present: "are refused", Past: "were refused"},
+	api.HarmRedirected:  {Present: "are redirected", Past: "were redirected"},
+	api.HarmEmpty:       {Present: "have empty responses", Past: "had empty responses"},
+	api.HarmSlow:        {Present: "are slow", Past: "were slow"},
+	api.HarmMissing:     {Present: "are missing", Past: "were missing"},
 }
 
-func verbsOf(kind api.HarmKind) (present, past string) { return verbs[kind][0], verbs[kind][1] }
-
-// HarmKind returns the one that the sentence of an incident of some kind is about.
+// HarmKind returns the one that the headline of an incident of some kind is about.
 func (w Parts) HarmKind(of api.IncidentKind) api.HarmKind {
-	switch of {
-	case api.IncidentNoTraffic:
+	switch {
+	case of == api.IncidentNoTraffic:
 		return api.HarmMissing
-	case api.IncidentSlow:
+	case of == api.IncidentSlow:
 		return api.HarmSlow
+	case w.Past == "had client errors": // Versions up to 0.10 have stored this.
+		return api.HarmClientError
 	}
 	for kind, verb := range verbs {
-		if verb[1] == w.Past {
+		if verb.Past == w.Past {
 			return kind
 		}
 	}

@@ -1,12 +1,16 @@
 package wording
 
 import (
+	"encoding/json"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/report/brief"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/failures"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -30,7 +34,7 @@ func TestDescribe(t *testing.T) {
 	}{
 		{
 			[]harm.Finding{failing("eu", "/a/{id}", 0.07, harm.Symptom{Class: harm.Failed, Reason: reason.BackendStatus, Status: 503}, billing, "gw-2")},
-			"About 7 % of requests to GET /a/{id} in group eu have failed since 10:20, only on gw-2: status 503 from backend billing:80.",
+			"eu: about 7 % of requests to GET /a/{id} fail, only on gw-2 (since 10:20): status 503 from backend billing:80.",
 			"/endpoint?group=eu&method=GET&route=%2Fa%2F%7Bid%7D", "/requests?group=eu&method=GET&reason=backend_status&route=%2Fa%2F%7Bid%7D&" + since, api.Warning,
 		},
 		{
@@ -38,32 +42,63 @@ func TestDescribe(t *testing.T) {
 				failing("eu", "/a", 1, harm.Symptom{Class: harm.Failed, Reason: reason.BreakerOpen, Status: 500, Call: reason.TLS}, billing, ""),
 				failing("eu", "/b", 0.95, harm.Symptom{Class: harm.Incomplete, Reason: reason.Incomplete, Status: 200}, billing, ""),
 			},
-			"All requests to GET /a in group eu have failed since 10:20: TLS handshake failed (backend billing:80), circuit breaker open. Requests to GET /b have been incomplete.",
+			"eu: about 100 % of requests to GET /a fail (since 10:20): TLS handshake failed (backend billing:80), circuit breaker open. Requests to GET /b are incomplete.",
 			"/backends/billing:80", "/requests?backend=billing%3A80&group=eu&reason=breaker_open&" + since, api.Critical,
 		},
 		{
 			[]harm.Finding{failing("", "/a", 0.3, denied, nil, ""), failing("", "/b", 0.3, denied, nil, "")},
-			"About 30 % of requests to GET /a and GET /b in unmanaged gateways have been rejected since 10:20: status 403; the gateway does not report the reason.",
+			"unmanaged gateways: about 30 % of requests to GET /a and GET /b are rejected (since 10:20): status 403; the gateway does not report the reason.",
 			"/endpoints", "/requests?" + since + "&status=403", api.Warning,
 		},
 	} {
 		in, w, _ := Describe(tt.findings, Names{SeveralGroups: true}, "")
 		in.Since = time.Date(2030, 1, 1, 10, 20, 0, 0, time.UTC)
 		SetLinks(&in, &tt.findings[0], false)
-		in.Summary = w.Phrases(&in, time.Time{})
+		in.Summary = brief.Summary(&in, w.Brief(&in, in.Since, time.Time{}))
 		if got := in.Sentence(minuteOf); got != tt.want || in.Link != tt.link || in.Examples != tt.examples || in.Severity != tt.severity {
 			t.Errorf("got:\n%s %s %s %s\nwant:\n%s %s %s %s", in.Severity, got, in.Link, in.Examples, tt.severity, tt.want, tt.link, tt.examples)
 		}
 	}
 }
 
-func TestIncidentWithinOneMinute(t *testing.T) {
-	since := time.Date(2030, 1, 1, 10, 20, 5, 0, time.UTC)
-	in := api.Incident{Since: since, Until: since.Add(30 * time.Second), Cause: "a timeout"}
-	in.Summary = Parts{Subject: "GET /a", Past: "failed"}.Phrases(&in, time.Time{})
-	if got, want := in.Sentence(minuteOf), "GET /a failed at 10:20: a timeout."; got != want {
-		t.Errorf("got %q; want %q", got, want)
+// Version 0.10 has stored the whole subject, with a verb in another tense.
+func TestPartsOfTheLastReleaseHaveABrief(t *testing.T) {
+	const stored = `{"subject":"11 of 47 requests to GET /a in service shop","present":"have had client errors","past":"had client errors"}`
+
+	var w Parts
+	if err := json.Unmarshal([]byte(stored), &w); err != nil {
+		t.Fatal(err)
 	}
+	since := time.Date(2030, 1, 1, 10, 20, 5, 0, time.UTC)
+	in := api.Incident{Kind: api.IncidentFailing, Since: since, Until: since.Add(30 * time.Second), Cause: "status 402"}
+	title, _ := w.Title(in.Kind)
+	got := title + ". " + brief.Text(brief.Sentence(w.Brief(&in, since, time.Time{})), minuteOf)
+	want := "Refused requests to GET /a in service shop. 11 of 47 requests to GET /a in service shop had client errors (10:20): status 402."
+	if got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}
+
+func TestAShareIsOfWholeExports(t *testing.T) {
+	f := func(course failures.Course, before harm.Ratio, want string) {
+		t.Helper()
+		course.Share, course.Before = course.Part.Share(), before
+		m := failures.Result{Course: course, Endpoints: []api.IncidentEndpoint{{Method: "POST", Route: "/holds"}, {Method: "GET", Route: "/seats"}}}
+		in := api.Incident{Kind: api.IncidentFailing, BackendNames: []string{"seats"}, Counts: api.HarmCounts{api.HarmFailed: uint64(course.Part.Harmed)}}
+		w := Parts{Clause: verbs[api.HarmFailed], Usual: UsualShare(&m, api.HarmFailed)}
+		Names{}.SetMeasured(&w, &in, &m, 0)
+		b := w.Brief(&in, time.Time{}, time.Time{})
+		want = strings.Replace(want, ";", " of requests to 2 endpoints fail at backend seats;", 1) + " · GET /seats, POST /holds"
+		if got := b.Headline + "; " + brief.Text(brief.Line(b, api.BriefImpact), minuteOf); got != want {
+			t.Errorf("got  %s\nwant %s", got, want)
+		}
+	}
+	diluted := failures.Course{Part: harm.Ratio{Requests: 50, Harmed: 21}, IsLowerBound: true}
+	f(diluted, harm.Ratio{Requests: 10}, "at least 40 %; 21 failed requests")
+	f(diluted, harm.Ratio{Requests: 50}, "at least 40 %; 21 failed requests, none just before")
+	diluted.Inner = harm.Ratio{Requests: 20, Harmed: 16}
+	f(diluted, harm.Ratio{Requests: 50, Harmed: 5}, "about 80 %; 21 failed requests, usually about 10 %")
+	f(failures.Course{Part: harm.Ratio{Requests: 30, Harmed: 15}}, harm.Ratio{Requests: 100}, "half; 15 of 30 failed, usually none")
 }
 
 func TestEndpointOfTwoGroupsIsNamedOnce(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"math"
 	"strings"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/failures"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
@@ -17,6 +16,8 @@ const (
 	// Lower shares are told to one percent, and higher ones to percentStep.
 	finePercents = 0.075
 	percentStep  = 5
+	// A reader can weigh fewer requests than fewRequests, and fewer than leastRequests have no share.
+	fewRequests, leastRequests = 100, 20
 )
 
 // leastQuantity is quantity for a share that is a lower bound, so it rounds down.
@@ -28,43 +29,71 @@ func leastQuantity(share float64) string {
 	if share >= finePercents {
 		percent -= percent % percentStep
 	}
-	return fmt.Sprintf("At least %d %% of requests", percent)
+	return fmt.Sprintf("at least %d %% of requests", percent)
 }
 
 // quantity rounds a share of requests, so that the sentence does not flicker.
 func quantity(share float64) string {
 	switch {
 	case share >= harm.AllShare:
-		return "All requests"
+		return "all requests"
 	case share >= nearlyAllWording:
-		return "Nearly all requests"
+		return "nearly all requests"
 	}
-	if share < finePercents {
-		return fmt.Sprintf("About %.0f %% of requests", max(1, math.Round(share*100)))
+	if percentOf(share) == 50 {
+		return "half of requests"
 	}
-	return fmt.Sprintf("About %.0f %% of requests", percentStep*math.Round(share*(100/percentStep)))
+	return fmt.Sprintf("about %.0f %% of requests", percentOf(share))
 }
 
-// Measured returns the subject of a sentence about some counted harm in some groups. consumers counts those to which
-// it is confined, and is 0 for all.
-func (n Names) Measured(m *failures.Result, kind api.HarmKind, consumers int, groups []binnacle.Group) string {
-	// A percentage of fewer requests would claim more than they show.
-	const fewRequests = 100
+func percentOf(share float64) float64 {
+	if share < finePercents {
+		return max(1, math.Round(share*100))
+	}
+	return percentStep * math.Round(share*(100/percentStep))
+}
 
+// UsualShare says how much of some counted harm the minutes before it had. It returns "" if they had too few requests.
+// The detector's baseline would not do, because a young one assumes some harm.
+func UsualShare(m *failures.Result, kind api.HarmKind) string {
+	const leastHarmed = 3 - harm.HalfRequest
+
+	switch before := m.Before; {
+	case kind == api.HarmSlow, before.Requests < leastRequests:
+		return ""
+	case before.Harmed == 0 && before.Requests < fewRequests:
+		return "none just before"
+	case before.Harmed == 0:
+		return "usually none"
+	case before.Harmed >= leastHarmed && before.Share() < m.Share:
+		return fmt.Sprintf("usually about %.0f %%", percentOf(before.Share()))
+	}
+	return ""
+}
+
+// SetMeasured sets the parts that follow from the counted harm of an incident. consumers counts those to which it is
+// confined, and is 0 for all.
+//
+// The first export of some harm also has the requests before it. So a share that this can have diluted is taken from
+// the later exports, and is only a lower bound until there are some.
+func (n Names) SetMeasured(w *Parts, in *api.Incident, m *failures.Result, consumers int) {
 	share := quantity(m.Share)
+	w.Harmed, w.Of = 0, 0
 	switch {
-	case kind == api.HarmSlow && m.Share >= harm.Majority:
-		share = "Requests"
+	case in.Kind == api.IncidentSlow && m.Share >= harm.Majority:
+		share = "requests"
 	case m.Share >= harm.AllShare:
-	case m.Part.Requests < fewRequests:
-		share = fmt.Sprintf("%.0f of %.0f requests", m.Part.Harmed, m.Part.Requests)
+	case m.IsLowerBound && m.Inner.Requests >= leastRequests && m.Inner.Share() >= m.Share:
+		share = quantity(m.Inner.Share())
 	case m.IsLowerBound:
 		share = leastQuantity(m.Share)
+	case m.Part.Requests < fewRequests:
+		w.Harmed, w.Of = uint64(math.Round(m.Part.Harmed)), uint64(math.Round(m.Part.Requests))
 	}
 	if m.IsOfAdmitted {
 		share = strings.Replace(share, "requests", "admitted requests", 1)
 	}
-	return share + " " + n.ofTo(consumers, subjectsOf(m.Endpoints), groups)
+	n.locate(w, in, harmed{share, consumers, subjectsOf(m.Endpoints)})
 }
 
 // subjectsOf leaves out the requests that have no route.
@@ -75,14 +104,4 @@ func subjectsOf(endpoints []api.IncidentEndpoint) (list []harm.Subject) {
 		}
 	}
 	return list
-}
-
-// Estimated returns a subject for a share that the store has not confirmed.
-func Estimated(subject string) string {
-	for _, certain := range []string{"All requests", "Nearly all requests"} {
-		if rest, isCertain := strings.CutPrefix(subject, certain); isCertain {
-			return "About 100 % of requests" + rest
-		}
-	}
-	return subject
 }

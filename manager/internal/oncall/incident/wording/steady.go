@@ -6,6 +6,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/brief"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/failures"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
@@ -18,7 +19,7 @@ type Failures struct {
 	Advice  string
 }
 
-// DescribeFailures gives some failures the sentence of an incident. in has their times and groups.
+// DescribeFailures gives some failures the brief and the sentence of an incident. in has their times and groups.
 func (n Names) DescribeFailures(in api.Incident, f Failures) api.Incident {
 	n.SeveralGroups = true // The alert is of no incident, so nothing else names the service.
 	var lead harm.Finding
@@ -31,11 +32,17 @@ func (n Names) DescribeFailures(in api.Incident, f Failures) api.Incident {
 			backends = append(backends, r.Backend)
 		}
 	}
-	w := Parts{Subject: n.Measured(&f.Result, api.HarmFailed, 0, in.Groups), Present: "have " + Failed, Past: Failed, Advice: f.Advice}
+	in.Cause = describeCause(&lead, n.WithServices(backends))
+	blamed := api.Incident{Kind: in.Kind, Groups: in.Groups, Backends: backends}
+	n.SetBackendNames(&blamed)
+	w := Parts{Clause: verbs[api.HarmFailed], Advice: f.Advice}
+	n.SetMeasured(&w, &blamed, &f.Result, 0)
 	if f.OfCalls {
 		w.Subject = strings.Replace(w.Subject, "requests to", "backend calls of", 1)
 	}
-	in.Cause = describeCause(&lead, n.WithServices(backends))
-	in.Summary = w.Phrases(&in, time.Time{})
+	in.Summary = brief.Summary(&in, w.Brief(&in, in.Since, time.Time{}))
+	counted := in
+	counted.Counts = api.HarmCounts{}.Plus(api.HarmCounts{api.HarmFailed: in.Requests})
+	in.Brief = w.Brief(&counted, in.Since, time.Time{})
 	return in
 }

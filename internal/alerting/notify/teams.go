@@ -1,0 +1,32 @@
+package notify
+
+// teams is an Adaptive Card for a workflow of Microsoft Teams. It uses text runs,
+// because text blocks and fact sets would read names as Markdown.
+func (m message) teams() any {
+	var body []object
+	for _, l := range append(m.lines(), chatLine{text: m.title()}) {
+		block := object{"type": "RichTextBlock"}
+		runs := []object{{"type": "TextRun", "text": l.text}}
+		switch {
+		case l.state != "":
+			runs[0]["weight"] = "bolder"
+			runs = append([]object{{"type": "TextRun", "text": l.marked(""), "weight": "bolder", "color": looks[l.state].card}}, runs...)
+		case l.label != "":
+			block["spacing"] = "none"
+			runs = append([]object{{"type": "TextRun", "text": l.marked(""), "weight": "bolder"}}, runs...)
+		default:
+			runs[0]["isSubtle"] = true
+		}
+		if link := m.ownLink(l); link != "" {
+			action := object{"type": "Action.OpenUrl", "url": link}
+			runs = append(runs, object{"type": "TextRun", "text": " " + linkLabel(l.incident), "color": "accent", "selectAction": action})
+		}
+		block["inlines"] = runs
+		body = append(body, block)
+	}
+	card := object{"type": "AdaptiveCard", "version": "1.2", "body": body, "msteams": object{"width": "full"}}
+	if link := m.footer(); link != "" {
+		card["actions"] = []object{{"type": "Action.OpenUrl", "title": m.footerLabel(), "url": link}}
+	}
+	return object{"type": "message", "attachments": []object{{"contentType": "application/vnd.microsoft.card.adaptive", "content": card}}}
+}
