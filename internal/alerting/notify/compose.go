@@ -99,7 +99,8 @@ func (n notice) isEnd() bool { return n.resolved() || n.step == stepEnd }
 func (n notice) end() item {
 	b := n.ofAlert()
 	if n.hasBrief() && n.over() {
-		b = brief.During(brief.Note(n.brief, n.ending()), cmp.Or(n.start, n.Incident.Since), n.Incident.Until)
+		b = brief.Note(n.brief, n.ending())
+		b = brief.During(b, cmp.Or(n.start, n.Incident.Since), n.Incident.Until)
 		return closing(b, n.lasted(), n.ending() == "")
 	}
 	ended := api.Brief{Headline: fmt.Sprintf("the alert “%s” has ended, after %s", b.Headline, roundly(n.lasted()))}

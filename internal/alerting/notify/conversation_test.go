@@ -436,9 +436,7 @@ func TestAnIncidentWithTheLabelsOfAnEarlierOnePages(t *testing.T) {
 
 		g.earlier.Store(g.incident.Load())
 		g.incident.Store(&api.Incident{ID: "8", Since: time.Now()})
-		g.want(checkEvery+time.Second, "resolve critical")
-		g.fire(critical)
-		g.want(time.Minute, "prod/8trigger critical")
+		g.want(3*checkEvery, "resolve critical", "prod/8trigger critical")
 		g.fire(critical)
 		g.want(time.Minute)
 	})

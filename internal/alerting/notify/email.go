@@ -98,7 +98,8 @@ func (m message) newMail(from, to netmail.Address) *mail.Msg {
 		if m.weekly != nil {
 			body.WriteString("\n")
 		}
-		page.Rows = append(page.Rows, mailRow{IsTitle: l.state != "", Lead: l.lead(), Text: l.text, Color: looks[l.state].mail})
+		row := mailRow{IsTitle: l.state != "", Lead: l.lead(), Text: l.text, Color: looks[l.state].mail}
+		page.Rows = append(page.Rows, row)
 	}
 	body.WriteString("\n" + m.title() + "\n")
 	if page.Link != "" {

@@ -104,7 +104,9 @@ func (r *receiver) postOnce(ctx context.Context, m message) error {
 }
 
 func (r *receiver) message(batch []notice) message {
-	return message{receiver: r.name, page: r.notifier.pageURL(), alerts: batch, now: time.Now().UTC(), services: r.opts.Services, zone: r.notifier.zone.Load()}
+	m := message{receiver: r.name, alerts: batch, now: time.Now().UTC(), services: r.opts.Services}
+	m.page, m.zone = r.notifier.pageURL(), r.notifier.zone.Load()
+	return m
 }
 
 func isTimeout(err error) bool {

@@ -201,7 +201,9 @@ func sparesPagers(all []*receiver, e *entry) (hasPager bool) {
 
 // mustPage reports whether the receiver with a name is owed an alert that has reached nobody, and spares no pager.
 func (n *Notifier) mustPage(name string) bool {
-	return slices.ContainsFunc(n.all(), func(r *receiver) bool { return r.name == name && r.unreached.Load() > r.spared.Load() })
+	return slices.ContainsFunc(n.all(), func(r *receiver) bool {
+		return r.name == name && r.unreached.Load() > r.spared.Load()
+	})
 }
 
 // untakenSince lets the wait of the last run go on, so that a restart does not resume the heartbeat.

@@ -6,14 +6,16 @@ func (m message) teams() any {
 	var body []object
 	for _, l := range append(m.lines(), chatLine{text: m.title()}) {
 		block := object{"type": "RichTextBlock"}
+		lead := object{"type": "TextRun", "text": l.marked(""), "weight": "bolder"}
 		runs := []object{{"type": "TextRun", "text": l.text}}
 		switch {
 		case l.state != "":
 			runs[0]["weight"] = "bolder"
-			runs = append([]object{{"type": "TextRun", "text": l.marked(""), "weight": "bolder", "color": looks[l.state].card}}, runs...)
+			lead["color"] = looks[l.state].card
+			runs = []object{lead, runs[0]}
 		case l.label != "":
 			block["spacing"] = "none"
-			runs = append([]object{{"type": "TextRun", "text": l.marked(""), "weight": "bolder"}}, runs...)
+			runs = []object{lead, runs[0]}
 		default:
 			runs[0]["isSubtle"] = true
 		}

@@ -77,7 +77,8 @@ func (n *Notifier) Audience(receiver string) (Audience, bool) {
 }
 
 func (r *receiver) audience() Audience {
-	a := Audience{Severity: r.filter().severity, Zone: cmp.Or(r.notifier.zone.Load(), time.UTC), Environments: r.filter().names.Environments.Only, Groups: r.filter().groups}
+	a := Audience{Severity: r.filter().severity, Environments: r.filter().names.Environments.Only, Groups: r.filter().groups}
+	a.Zone = cmp.Or(r.notifier.zone.Load(), time.UTC)
 	if r.filter().groups != nil || r.filter().hasNames() {
 		a.HasGroup = r.filter().hasGroup
 	}

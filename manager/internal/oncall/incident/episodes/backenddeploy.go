@@ -8,7 +8,6 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
-	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/backenddeploys"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
@@ -42,7 +41,8 @@ func (e *episode) noteChanged(times ...time.Time) {
 	before := e.Changed
 	e.Changed = time.Time{}
 	for _, t := range append(times, before) {
-		if t.After(timerange.Later(e.Since, e.Changed)) && t.Sub(e.Since) <= max(e.figures.blur, e.startSlack()) {
+		isInFirstExport := t.After(e.Since) && t.Sub(e.Since) <= max(e.figures.blur, e.startSlack())
+		if isInFirstExport && t.After(e.Changed) {
 			e.Changed = t.UTC()
 		}
 	}
