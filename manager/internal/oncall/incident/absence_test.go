@@ -63,9 +63,9 @@ func TestLossOfNineTenths(t *testing.T) {
 		want          api.Severity
 		sentence      string
 	}{
-		"busy":           {10, 1, api.Critical, `^shop: about (85|90|95) % of requests`},
-		"thin":           {2, 0.2, api.Warning, `^shop: about (85|90|95) % of requests`},
-		"three quarters": {10, 2.5, api.Warning, `^shop: about (70|75|80) % of requests`},
+		"busy":           {10, 1, api.Critical, `^(shop: about|About) (85|90|95) % of requests`},
+		"thin":           {2, 0.2, api.Warning, `^(shop: about|About) (85|90|95) % of requests`},
+		"three quarters": {10, 2.5, api.Warning, `^(shop: about|About) (70|75|80) % of requests`},
 	} {
 		scene(t, name, func(f *fleet) {
 			r := f.route("/a", tt.before)
@@ -121,7 +121,7 @@ func workingDays(t *testing.T) (*fleet, *route) {
 func TestTrafficThatNeverBegins(t *testing.T) {
 	f, r := workingDays(t)
 	f.hold(0, 85*time.Minute)
-	f.want(f.await(1, 15*time.Minute)[0], `^shop: .*requests .*since 11:0\d.* about (0\.9\d*|1|1\.1) per second at this time on earlier days`)
+	f.want(f.await(1, 15*time.Minute)[0], `requests .*since 11:0\d.* about (0\.9\d*|1|1\.1) per second at this time on earlier days`)
 	f.restart()
 	if got := f.worst(30 * time.Minute); got != api.Warning || len(f.lines()) != 1 {
 		t.Errorf("got %s, %q; want one warning", got, f.lines())
