@@ -71,6 +71,8 @@ func (l *secretsLab) file(more string) map[string]any {
 			{"endpoint": "/orders", "input_query_strings": ["*"], "input_headers": ["*"], "backend": [
 				{"host": ["http://BACKEND"], "url_pattern": "/tides?api_key=plantedfirstkey", "group": "a"},
 				{"host": ["http://BACKEND"], "url_pattern": "/tides?api_key=plantedsecondkey", "group": "b"}]},
+			{"endpoint": "/verify/{token}/{shipping_id}", "backend": [
+				{"host": ["http://BACKEND"], "url_pattern": "/v1alpha1/plantedpathkey5a6c81e0d4b7/oauth2callback/{token}/{shipping_id}"}]},
 			{"endpoint": "/reset/{id}", "input_query_strings": ["*"], "backend": [
 				{"host": ["http://shop:plantedhost@CLOSED"], "disable_host_sanitize": true, "url_pattern": "/JWT/{id}?sig=plantedfailingkey"}]}
 		]}`)
@@ -97,6 +99,7 @@ func (l *secretsLab) visit(gateway string, paths ...string) {
 		req.Header = http.Header{
 			"Authorization": {"Bearer plantedbearer"}, "Cookie": {"id=plantedcookie"}, "X-Api-Key": {"plantedheader"},
 			"Referer": {"https://shop.example/?token=plantedreferer"}, "User-Agent": {"shop bnk_plantedagent"}, "X-Request-Id": {plantedJWT("requestid")},
+			"X-Appkey": {"plantedappkey71"}, "X-Vendor": {"plantedvendor5a6c81e0d4b7"},
 		}
 		resp := must(defaultClient.Do(req))
 		resp.Body.Close()
@@ -104,7 +107,7 @@ func (l *secretsLab) visit(gateway string, paths ...string) {
 }
 
 func (l *secretsLab) visitStockGateway(url string) {
-	l.visit(url, "/orders", "/reset/"+plantedJWT("path"), "/nowhere/"+plantedJWT("unrouted"))
+	l.visit(url, "/orders", "/reset/"+plantedJWT("path"), "/verify/plantedparameter/"+orderID, "/nowhere/"+plantedJWT("unrouted"))
 	l.calls += 2
 }
 
@@ -196,6 +199,9 @@ func (l *secretsLab) wantNoSecrets(found, wanted map[string]string) {
 
 const (
 	maskedRoute = "/tides?api_key=REDACTED"
+	// maskedCall has the ids and versions that must stay.
+	maskedCall = "/v1alpha1/REDACTED/oauth2callback/REDACTED/" + orderID
+	orderID    = "0b7e3c1a-52f4-4d8e-9a61-7c2d9e4f1a03"
 	// tracesOf begins the search for all traces of a service.
 	tracesOf = "/jaeger/api/traces?limit=200&start=1&service="
 )
@@ -214,7 +220,7 @@ func TestNoGatewayLeaksASecret(t *testing.T) {
 	testkit.WaitFor(t, "a chat hears of the failures, and all spans have arrived", func() error {
 		for range 5 {
 			l.visitStockGateway(direct)
-			l.visit("http://"+n.addr, "/orders", "/reset/"+plantedJWT("path"))
+			l.visit("http://"+n.addr, "/orders", "/reset/"+plantedJWT("path"), "/verify/plantedparameter/"+orderID)
 			l.visit(front, "/legacy", "/nowhere/"+plantedJWT("front"))
 		}
 		services := l.must("api", "GET", "/jaeger/api/services")
@@ -244,6 +250,11 @@ func TestNoGatewayLeaksASecret(t *testing.T) {
 		"reader at " + tracesOf + "binnacle-gateway":           "page=2",
 		"what was sent": maskedRoute, "traces/": maskedRoute, "metrics/": maskedRoute, "the backup": "/tides",
 	})
+	for _, service := range []string{"shop", "binnacle-gateway"} {
+		if !strings.Contains(found["reader at "+tracesOf+service], maskedCall) {
+			t.Errorf("the traces of %s lack %s", service, maskedCall)
+		}
+	}
 }
 
 // Version 0.9.0 has stored the secrets of a lab's stock gateway. Package metrics tests that their series go on.

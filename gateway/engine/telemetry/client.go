@@ -20,6 +20,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
+	"github.com/binnacle-project/binnacle/internal/auth/redact"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
@@ -41,6 +42,7 @@ const (
 
 // Backend is the instrumented way to one backend of one endpoint.
 type Backend struct {
+	secrets  *redact.Route // in the paths of its calls
 	scope    *Scope
 	route    *Route
 	template string
@@ -82,6 +84,8 @@ func (s *Scope) NewBackend(route *Route, template string, o BackendOptions, base
 		scope: s, route: route, template: s.mask.Template(template), base: base, o: o, headers: s.newHeaderFilter(o.Headers),
 		span: append(encodeAttributes(o.Static.Traces), s.revision...),
 	}
+	b.secrets = redact.CallRoute(b.template)
+	b.template = b.secrets.Keys(b.template)
 	b.targets.Store(&map[string]*target{})
 	return b
 }
@@ -347,7 +351,7 @@ func (x *exchange) writeSpan(span *clientSpan) {
 	w := openSpan(span.identity, kindClient, x.method, b.template, x.start, now)
 	w.raw(b.span)
 	w.text(keyMethod, x.method)
-	w.text(keyFull, b.scope.mask.Path(span.url))
+	w.text(keyFull, b.secrets.URL(b.scope.mask.Path(span.url)))
 	w.text(keyTemplate, b.template)
 	w.text(keyServerAddress, x.target.address)
 	if x.target.port != 0 {
@@ -375,7 +379,7 @@ func (x *exchange) writeSpan(span *clientSpan) {
 	case x.errorType != "":
 		w.text(keyErrorType, x.errorType)
 		if x.err != nil {
-			w.failed(b.scope.errorText(x.err))
+			w.failed(b.secrets.Text(b.scope.errorText(x.err)))
 		} else {
 			w.failed("")
 		}

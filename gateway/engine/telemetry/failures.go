@@ -13,6 +13,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
+	"github.com/binnacle-project/binnacle/internal/auth/redact"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
@@ -48,13 +49,13 @@ func (s *Scope) countFailure(f callFailure) {
 func BackendName(u *url.URL) string { return net.JoinHostPort(u.Hostname(), strconv.Itoa(portOf(u))) }
 
 // explain adds f to a server span.
-func (s *Scope) explain(w *spanWriter, f failure.Failure) {
+func (s *Scope) explain(w *spanWriter, f failure.Failure, secrets *redact.Route) {
 	if f.Reason == "" {
 		return
 	}
 	w.text(keyReason, string(f.Reason))
 	if f.Err != nil {
-		w.text(keyError, s.errorText(f.Err))
+		w.text(keyError, secrets.Text(s.errorText(f.Err)))
 	} else {
 		w.text(keyError, f.Reason.Describe().Text)
 	}

@@ -73,7 +73,7 @@ func (f *headerFilter) write(w *spanWriter, prefix string, h http.Header) {
 		}
 		values := slices.Clone(h[name])
 		for i, v := range values {
-			values[i] = f.mask.Header(v)
+			values[i] = redact.HeaderValue(lower, f.mask.Header(v))
 		}
 		w.texts(prefix+f.mask.Name(lower), values)
 	}

@@ -113,6 +113,7 @@ type Route struct {
 	table     table
 	responses *responseCounters // nil for requests without a route
 	span      []byte            // attributes of all its server spans
+	secrets   *redact.Route     // in the paths of its requests
 	queue     queue
 }
 
@@ -122,6 +123,7 @@ func (s *Scope) NewRoute(method, template string, own StaticAttributes) *Route {
 	rt, template := s.newRoute(own), s.mask.Route(template)
 	rt.Template, rt.method, rt.responses = template, method, s.t.responses.of(method, template)
 	rt.endpoint.Method, rt.endpoint.Route = method, template
+	rt.secrets = redact.EndpointRoute(template)
 	rt.table.fixed = append(rt.table.fixed, keyRoute.String(template))
 	s.waiting.add(rt)
 	return rt
@@ -314,7 +316,7 @@ func (s *Scope) writeSpan(rec *recorder, r *http.Request, o outcome, start, now 
 	peer, _ := splitHostPort(r.RemoteAddr)
 	client, scheme := s.o.Proxies.client(r.Header, peer, o.scheme)
 	w.text(keyScheme, scheme)
-	w.text(keyPath, s.mask.Path(r.URL.Path))
+	w.text(keyPath, rec.route.secrets.URL(s.mask.Path(r.URL.Path)))
 	if r.URL.RawQuery != "" {
 		w.text(keyQuery, s.mask.Query(r.URL.RawQuery))
 	}
@@ -344,7 +346,7 @@ func (s *Scope) writeSpan(rec *recorder, r *http.Request, o outcome, start, now 
 	}
 	s.headers.write(w, requestHeader, r.Header)
 	s.headers.write(w, responseHeader, rec.Header())
-	s.explain(w, rec.failure)
+	s.explain(w, rec.failure, rec.route.secrets)
 	if rec.slow {
 		w.flag(keySlow, true)
 	}

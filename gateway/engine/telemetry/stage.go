@@ -8,6 +8,8 @@ import (
 
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/trace"
+
+	"github.com/binnacle-project/binnacle/internal/auth/redact"
 )
 
 // Names of a stage's attributes, those of krakend-otel.
@@ -26,6 +28,7 @@ const (
 // backends of an endpoint, and a backend stage covers one call and its decoding. All
 // requests of a generation share it.
 type Stage struct {
+	secrets   *redact.Route // in the calls that its errors quote
 	scope     *Scope
 	name      string
 	raw       []byte
@@ -47,12 +50,17 @@ func (s *Scope) NewStage(kind, name string, route *Route, o StageOptions) *Stage
 	w.raw(s.revision)
 	w.text(keyStage, kind)
 	name = s.mask.Template(name)
+	if kind == "backend" {
+		name = redact.CallPattern(name)
+	}
+	var secrets *redact.Route
 	attrs := []attribute.KeyValue{keyStage.String(kind), keySpanName.String(name)}
 	if route != nil && route.Template != "" {
+		secrets = route.secrets
 		w.text(keyRoute, route.Template)
 		attrs = append(attrs, keyRoute.String(route.Template))
 	}
-	return &Stage{scope: s, name: name, raw: w.b, headers: s.newHeaderFilter(o.Headers), durations: s.t.stages.of(attribute.NewSet(attrs...))}
+	return &Stage{scope: s, secrets: secrets, name: name, raw: w.b, headers: s.newHeaderFilter(o.Headers), durations: s.t.stages.of(attribute.NewSet(attrs...))}
 }
 
 // StageSpan is a stage under way.
@@ -101,7 +109,7 @@ func (sp *StageSpan) End(r StageResult) {
 		w.text(keyErrorType, errCanceled)
 	case r.Err != nil:
 		w.text(keyErrorType, errorType(sp.f, r.Err))
-		w.failed(sp.s.scope.errorText(r.Err))
+		w.failed(sp.s.secrets.Text(sp.s.scope.errorText(r.Err)))
 	}
 	sp.s.scope.t.endSpan(w)
 }

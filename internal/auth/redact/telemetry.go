@@ -92,6 +92,12 @@ func PlaceInLog(name string) Place {
 // IsText reports whether the values of a place can quote anything. Masking them is slow.
 func (p Place) IsText() bool { return p == inText || p == inStack }
 
+// IsHeader reports whether a place is a header that is shown.
+func (p Place) IsHeader() bool { return p == inHeader }
+
+// IsURL reports whether the values of a place are URLs, with or without a host.
+func (p Place) IsURL() bool { return p == inURL }
+
 // Mask masks a value.
 func (p Place) Mask(value string) string {
 	var m Masker
@@ -162,6 +168,9 @@ func SpanName(name string) string {
 	}
 	return Pattern(name)
 }
+
+// URL masks the query and the fragment of a link, and its credentials.
+func URL(link string) string { return inURL.Mask(link) }
 
 func maskURL(url string, maskQuery func(string) string) string {
 	url = withoutUserInfo(Masker{}.Path(url))

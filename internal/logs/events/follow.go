@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/auth/redact"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 )
 
@@ -73,8 +75,19 @@ func (l *Log) applyLocked(c state.Change) {
 			return
 		}
 		e.ID = id
-		l.addLocked(e)
+		l.addLocked(withMaskedLink(e))
 	}
+}
+
+// withMaskedLink masks the link of a backend's deploy, which version 0.10 has stored as it came.
+func withMaskedLink(e record) record {
+	var d api.BackendDeploy
+	if e.Kind != BackendDeployed || json.Unmarshal(e.Data, &d) != nil || redact.URL(d.Link) == d.Link {
+		return e
+	}
+	d.Link = redact.URL(d.Link)
+	e.Data, _ = json.Marshal(d) // It has just been decoded.
+	return e
 }
 
 // addLocked makes a stored event visible to readers, unless it is already known.

@@ -26,7 +26,7 @@ func Logs(l *wire.Logs) (*wire.Logs, error) {
 				continue
 			}
 			for _, r := range scope.LogRecords().All() {
-				p.value(r.Body(), freeText, redact.PlaceInLog, false)
+				p.value("", r.Body(), freeText, redact.PlaceInLog, false)
 				p.attributes(r.Attributes(), redact.PlaceInLog, false)
 			}
 		}

@@ -21,6 +21,10 @@ func masksItself(scope string) bool { return dialect.OfScope(scope) == dialect.B
 type pass struct {
 	// except is an attribute that stays as it is, or "".
 	except string
+	// ofSpans adds the rule for the generated values of headers. Series have it in their second step.
+	ofSpans bool
+	// routes has the last route of an endpoint and of a call, since the spans of a request follow each other.
+	routes [2]knownRoute
 	// texts has the results of the slow rules. Each layer of a gateway repeats an error, and so does each request.
 	texts map[placedText]string
 }
@@ -58,23 +62,40 @@ func (p *pass) mask(place redact.Place, isCall bool, text string) string {
 	return call + masked
 }
 
-// wireValue masks the value of an attribute, and reports whether that has changed it. Headers are lists of texts.
+// attribute masks a text of an attribute.
+func (p *pass) attribute(key string, place redact.Place, isCall bool, text string) string {
+	text = p.mask(place, isCall, text)
+	if p.ofSpans && place.IsHeader() {
+		return redact.HeaderValue(key, text)
+	}
+	return text
+}
+
+// wireValue masks the value of an attribute, and reports whether that has changed it.
 func (p *pass) wireValue(a wire.Attr, isCall bool) (wire.Value, bool) {
-	isText := a.Value.Type == wire.Str
-	if !isText && a.Value.Type != wire.Array || a.Key == p.except {
+	if a.Value.Type != wire.Str && a.Value.Type != wire.Array || a.Key == p.except {
 		return wire.Value{}, false
 	}
 	place := redact.PlaceOf(a.Key)
-	if isText {
-		masked := p.mask(place, isCall, a.Value.View())
-		return wire.StrValue(masked), masked != a.Value.View()
+	return editTexts(a.Value, func(text string) string { return p.attribute(a.Key, place, isCall, text) })
+}
+
+// editTexts edits a text, or a list of them as headers are. It reports whether that has changed any.
+func editTexts(v wire.Value, edit func(string) string) (wire.Value, bool) {
+	switch v.Type {
+	case wire.Str:
+		masked := edit(v.View())
+		return wire.StrValue(masked), masked != v.View()
+	case wire.Array:
+	default:
+		return wire.Value{}, false
 	}
 	var room [4]string
 	items := room[:0]
 	hasChanged := false
-	for _, item := range a.Value.Items() {
+	for _, item := range v.Items() {
 		text := item.View()
-		masked := p.mask(place, isCall, text)
+		masked := edit(text)
 		items = append(items, masked)
 		hasChanged = hasChanged || masked != text
 	}

@@ -2,6 +2,7 @@ package masking
 
 import (
 	"bytes"
+	"strings"
 	"testing"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -19,6 +20,8 @@ const (
 	stockScope = "io.krakend.krakend-otel"
 	traceID    = "4bf92f3577b34da6a3ce929d0e0e4736"
 )
+
+const keyedRoute = "/v6/Hidden41c07be2d35a6c81e0d4b7/:token"
 
 var testLimits = wire.Limits{Elements: 1 << 16, Attributes: 1 << 10, Events: 1 << 10, Depth: 10}
 
@@ -49,6 +52,13 @@ func leakySpans(scopeName string) ptrace.Traces {
 	put(s.Attributes(), map[string]any{
 		"url.full": "http://u:Hidden3@a/?v=Hidden4", "http.response.status_code": 502,
 		"http.request.header.cookie": []any{"Hidden5"}, "http.request.header.x-request-id": []any{traceID},
+	})
+	call := scope.Spans().AppendEmpty()
+	call.SetName(keyedRoute)
+	call.Status().SetMessage(`Get "http://a/v6/x/Hidden8": EOF`)
+	put(call.Attributes(), map[string]any{
+		"krakend.endpoint.route": "/rates/:token", "http.route": keyedRoute, "http.request.header.x-appkey": []any{"Hidden12345"},
+		"url.full": "http://a" + strings.Replace(keyedRoute, ":token", "Hidden9", 1),
 	})
 	s.Events().AppendEmpty().SetName("first-byte-time")
 	e := s.Events().AppendEmpty()
@@ -215,4 +225,55 @@ func FuzzHintsAreFound(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestStoredSpansOfNodesLoseTheirPathsAndHeaders(t *testing.T) {
+	td := ptrace.NewTraces()
+	scope := td.ResourceSpans().AppendEmpty().ScopeSpans().AppendEmpty()
+	scope.Scope().SetName(binnacle.ScopeGateway)
+	for name, attrs := range map[string]map[string]any{
+		"GET /reset/{token}": {"http.route": "/reset/{token}", "url.path": "/reset/Hidden", "http.request.header.x-appkey": []any{"Hidden12345"}},
+		keyedRoute:           {"http.route": "/reset/{token}", "krakend.stage": "backend"},
+		"GET " + keyedRoute:  {"http.route": "/reset/{token}", "url.template": keyedRoute, "url.full": "http://a" + keyedRoute},
+	} {
+		s := scope.Spans().AppendEmpty()
+		s.SetName(name)
+		put(s.Attributes(), attrs)
+	}
+	StoredSpans(td)
+	if got := encodeSpans(td); bytes.Contains(got, []byte(secret)) || bytes.Count(got, []byte("/reset/{token}")) != 4 {
+		t.Errorf("got %q; want no secret, and each endpoint", got)
+	}
+}
+
+// Version 0.10 has stored a series after the first step.
+func TestAStoredSeriesGoesOnWithoutTheKeyInItsPath(t *testing.T) {
+	s := NewSeries([]byte("key"))
+	seen := map[string]bool{}
+	for _, route := range []string{keyedRoute, keyedRoute + "?a=1", keyedRoute + "?a=2", strings.Replace(keyedRoute, "41", "42", 1)} {
+		md := pmetric.NewMetrics()
+		gauge := md.ResourceMetrics().AppendEmpty().ScopeMetrics().AppendEmpty().Metrics().AppendEmpty().SetEmptyGauge()
+		put(gauge.DataPoints().AppendEmpty().Attributes(), map[string]any{"http.route": route, "krakend.endpoint.route": "/rates"})
+		batch := must(wire.FromPdata(md))
+		s.Metrics(batch)
+		point := batch.Resources[0].Metrics[0].Points[0]
+		arriving := labels.NewBuilder(labels.EmptyLabels())
+		for a := range point.Key.All() {
+			arriving.Set(labelOf(a.Key), a.Value.View())
+		}
+		want := arriving.Labels().String()
+		raw := labels.FromStrings("http_route", route, LabelEndpoint, "/rates")
+		for _, stored := range []labels.Labels{raw, s.ByValues(raw), s.Labels(raw)} {
+			if got := s.Labels(stored).String(); got != want {
+				t.Errorf("%s: got %s; want %s", stored, got, want)
+			}
+		}
+		if strings.Contains(want, secret) || seen[want] {
+			t.Errorf("got %s; want a series of its own without the key", want)
+		}
+		seen[want] = true
+	}
+	if endpoint := labels.FromStrings("http_route", keyedRoute); !labels.Equal(s.Labels(endpoint), endpoint) {
+		t.Errorf("got %s; want the route of an endpoint as it is", s.Labels(endpoint))
+	}
 }

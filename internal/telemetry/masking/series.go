@@ -26,6 +26,13 @@ const (
 	maxKnownBytes = 4 << 20
 )
 
+// stageMetric has the url_patterns of a node. One of version 0.10 has not masked the keys in their paths.
+const stageMetric = "binnacle.gateway.stage.duration"
+
+// A series is masked in two steps: by each value alone, and then by the keys that only its other labels show
+// (generated.go). Version 0.10 has taken only the first. So the second begins with its result, variant included, and
+// gives a stored series the same labels as its next points.
+
 // Series masks the attributes of metrics. It is safe for concurrent use.
 type Series struct {
 	key []byte
@@ -47,7 +54,7 @@ func (s *Series) Metrics(md *wire.Metrics) {
 		res := &md.Resources[i]
 		p.resource(res.Attrs)
 		for _, m := range res.Metrics {
-			if masksItself(m.Scope) {
+			if masksItself(m.Scope) && m.Name != stageMetric {
 				continue
 			}
 			for j := range m.Points {
@@ -66,7 +73,7 @@ func (s *Series) point(p *pass, dp *wire.Point) (hasChanged bool) {
 			hasChanged = true
 		}
 	}
-	if !mayHaveSecrets(dp.Key) {
+	if !mayHaveSecrets(dp.Key) && !redact.HasLongWord([]byte(dp.Key)) {
 		return hasChanged
 	}
 	masked := s.attrs(dp.Key)
@@ -119,23 +126,9 @@ func (s *Series) attrs(sent wire.PointAttrs) wire.PointAttrs {
 	if isKnown {
 		return masked
 	}
-	var p pass
-	var secrets []string
-	masked = sent
-	masked.Replace(func(a wire.Attr) (wire.Value, bool) {
-		if !isSuspect(a.Key, a.Value.View()) {
-			return wire.Value{}, false
-		}
-		v, hasChanged := p.wireValue(a, false)
-		if hasChanged {
-			secrets = append(secrets, a.Value.View())
-		}
-		return v, hasChanged
-	})
-	if secrets == nil {
+	masked = s.withoutGenerated(s.byValues(sent))
+	if bytes.Equal(masked, sent) {
 		masked = nil
-	} else {
-		masked = slices.Clip(masked.With(wire.Attr{Key: Variant, Value: wire.StrValue(s.variantOf(secrets))}))
 	}
 	if s.known == nil || s.knownBytes > maxKnownBytes {
 		s.known = map[string]wire.PointAttrs{}
@@ -146,16 +139,63 @@ func (s *Series) attrs(sent wire.PointAttrs) wire.PointAttrs {
 	return masked
 }
 
+// byValues takes the first step.
+func (s *Series) byValues(sent wire.PointAttrs) wire.PointAttrs {
+	var p pass
+	return s.edited(sent, "", func(a wire.Attr) (wire.Value, bool) {
+		if !isSuspect(a.Key, a.Value.View()) {
+			return wire.Value{}, false
+		}
+		return p.wireValue(a, false)
+	})
+}
+
+// edited returns attributes with some values masked, and with their variant. former is the one that they have, or "".
+func (s *Series) edited(attrs wire.PointAttrs, former string, mask func(wire.Attr) (wire.Value, bool)) wire.PointAttrs {
+	var secrets []string
+	attrs.Replace(func(a wire.Attr) (wire.Value, bool) {
+		v, hasChanged := mask(a)
+		if hasChanged {
+			secrets = append(secrets, a.Value.View())
+		}
+		return v, hasChanged
+	})
+	if secrets == nil {
+		return attrs
+	}
+	variant := wire.StrValue(s.variantOf(secrets, former))
+	if former == "" {
+		return slices.Clip(attrs.With(wire.Attr{Key: Variant, Value: variant}))
+	}
+	attrs.Replace(func(a wire.Attr) (wire.Value, bool) { return variant, a.Key == Variant })
+	return slices.Clip(attrs)
+}
+
 // Labels returns the labels that a stored series would have if its points arrived now. s may be nil, and then masks
 // nothing.
 func (s *Series) Labels(stored labels.Labels) labels.Labels {
 	if s == nil {
 		return stored
 	}
+	masked := s.ByValues(stored)
+	of := callKindOf(masked.Get)
+	return s.editedLabels(masked, masked.Get(LabelVariant), func(name, value string) string { return generated(name, value, of) })
+}
+
+// ByValues is the first step of Labels.
+func (s *Series) ByValues(stored labels.Labels) labels.Labels {
+	if s == nil {
+		return stored
+	}
+	return s.editedLabels(stored, "", Label)
+}
+
+// editedLabels is edited for labels.
+func (s *Series) editedLabels(stored labels.Labels, former string, mask func(name, value string) string) labels.Labels {
 	var secrets []string
 	var b *labels.Builder
 	stored.Range(func(l labels.Label) {
-		masked := Label(l.Name, l.Value)
+		masked := mask(l.Name, l.Value)
 		if masked == l.Value {
 			return
 		}
@@ -168,10 +208,10 @@ func (s *Series) Labels(stored labels.Labels) labels.Labels {
 	if b == nil {
 		return stored
 	}
-	return b.Set(LabelVariant, s.variantOf(secrets)).Labels()
+	return b.Set(LabelVariant, s.variantOf(secrets, former)).Labels()
 }
 
-// Label masks the value of one label.
+// Label masks the value of one label by that value alone.
 func Label(name, value string) string {
 	if !isSuspect(name, value) {
 		return value
@@ -180,7 +220,10 @@ func Label(name, value string) string {
 }
 
 // variantOf depends neither on the names of the attributes nor on their order, since labels have others.
-func (s *Series) variantOf(secrets []string) string {
+func (s *Series) variantOf(secrets []string, former string) string {
+	if former != "" {
+		secrets = append(secrets, former)
+	}
 	slices.Sort(secrets)
 	mac := hmac.New(sha256.New, s.key)
 	for _, secret := range slices.Compact(secrets) {

@@ -12,7 +12,7 @@ import (
 
 // Spans masks arriving spans. It leaves the attribute except as it is, which may be "".
 func Spans(res *wire.ResourceSpans, except string) {
-	p := pass{except: except}
+	p := pass{except: except, ofSpans: true}
 	p.resource(res.Attrs)
 	for _, scope := range res.Scopes {
 		if masksItself(scope.Name) {
@@ -33,7 +33,14 @@ func (p *pass) span(s *wire.Span) (hasChanged bool) {
 		*text = masked
 	}
 	isCall := s.Kind == int32(ptrace.SpanKindClient)
-	hasChanged = p.wireAttrs(&s.Attrs, isCall)
+	var routes spanRoutes
+	hasChanged = s.Attrs.Replace(func(a wire.Attr) (wire.Value, bool) {
+		if isRouteAttribute(a.Key) {
+			routes.note(a.Key, a.Value.View())
+		}
+		return p.wireValue(a, isCall)
+	})
+	paths := p.pathMaskOf(routes, s.Name)
 	set(&s.Name, redact.SpanName(s.Name))
 	set(&s.Message, p.mask(freeText, isCall, s.Message))
 	for i := range s.Events {
@@ -43,7 +50,23 @@ func (p *pass) span(s *wire.Span) (hasChanged bool) {
 			hasChanged = true
 		}
 	}
-	return hasChanged
+	if paths.Route == nil {
+		return hasChanged
+	}
+	paths.span(s)
+	return true
+}
+
+func (m pathMask) span(s *wire.Span) {
+	mask := func(a wire.Attr) (wire.Value, bool) {
+		return editTexts(a.Value, func(text string) string { return m.attribute(a.Key, text) })
+	}
+	s.Attrs.Replace(mask)
+	s.Name = m.Keys(s.Name)
+	s.Message = m.Text(s.Message)
+	for i := range s.Events {
+		s.Events[i].Attrs.Replace(mask)
+	}
 }
 
 // eventName masks the name of an event. Some libraries make that a log line.
@@ -54,17 +77,19 @@ func (p *pass) eventName(name string) string {
 	return p.mask(freeText, false, name)
 }
 
-// StoredSpans masks spans that have been read, as Spans does.
+// StoredSpans masks spans that have been read, as Spans does. Nodes of version 0.10 have masked neither their paths
+// nor the generated values of headers.
 func StoredSpans(td ptrace.Traces) {
-	var p pass
+	p := pass{ofSpans: true}
 	for _, res := range td.ResourceSpans().All() {
 		p.attributes(res.Resource().Attributes(), redact.PlaceOf, false)
 		for _, scope := range res.ScopeSpans().All() {
-			if masksItself(scope.Scope().Name()) {
-				continue
-			}
+			isOfNode := masksItself(scope.Scope().Name())
 			for _, s := range scope.Spans().All() {
-				p.storedSpan(s)
+				if !isOfNode {
+					p.storedSpan(s)
+				}
+				p.storedPaths(s, isOfNode)
 			}
 		}
 	}
@@ -81,21 +106,56 @@ func (p *pass) storedSpan(s ptrace.Span) {
 	}
 }
 
-func (p *pass) attributes(all pcommon.Map, placeOf func(string) redact.Place, isCall bool) {
-	for key, v := range all.All() {
-		p.value(v, placeOf(key), placeOf, isCall)
+// storedPaths masks the secrets in the paths of a span, and perhaps those in its headers.
+func (p *pass) storedPaths(s ptrace.Span, withHeaders bool) {
+	var routes spanRoutes
+	for key, v := range s.Attributes().All() {
+		switch {
+		case isRouteAttribute(key):
+			routes.note(key, v.Str())
+		case withHeaders && v.Type() == pcommon.ValueTypeSlice && redact.PlaceOf(key).IsHeader():
+			for _, item := range v.Slice().All() {
+				setText(item, redact.HeaderValue(key, item.Str()))
+			}
+		}
+	}
+	m := p.pathMaskOf(routes, s.Name())
+	if m.Route == nil {
+		return
+	}
+	mask := func(all pcommon.Map) {
+		for key, v := range all.All() {
+			setText(v, m.attribute(key, v.Str()))
+		}
+	}
+	mask(s.Attributes())
+	s.SetName(m.Keys(s.Name()))
+	s.Status().SetMessage(m.Text(s.Status().Message()))
+	for _, e := range s.Events().All() {
+		mask(e.Attributes())
 	}
 }
 
-func (p *pass) value(v pcommon.Value, place redact.Place, placeOf func(string) redact.Place, isCall bool) {
+// setText leaves a value that is no text as it is.
+func setText(v pcommon.Value, text string) {
+	if text != v.Str() {
+		v.SetStr(text)
+	}
+}
+
+func (p *pass) attributes(all pcommon.Map, placeOf func(string) redact.Place, isCall bool) {
+	for key, v := range all.All() {
+		p.value(key, v, placeOf(key), placeOf, isCall)
+	}
+}
+
+func (p *pass) value(key string, v pcommon.Value, place redact.Place, placeOf func(string) redact.Place, isCall bool) {
 	switch v.Type() {
 	case pcommon.ValueTypeStr:
-		if masked := p.mask(place, isCall, v.Str()); masked != v.Str() {
-			v.SetStr(masked)
-		}
+		setText(v, p.attribute(key, place, isCall, v.Str()))
 	case pcommon.ValueTypeSlice:
 		for _, item := range v.Slice().All() {
-			p.value(item, place, placeOf, isCall)
+			p.value(key, item, place, placeOf, isCall)
 		}
 	case pcommon.ValueTypeMap:
 		p.attributes(v.Map(), placeOf, isCall)

@@ -16,8 +16,8 @@ import (
 	"github.com/binnacle-project/binnacle/internal/telemetry/masking"
 )
 
-// A maskedDB reads the TSDB with the labels that its series would get today. Versions before 0.10 stored them
-// unmasked. Matchers see the masked values too, or a reader could guess a secret letter by letter.
+// A maskedDB reads the TSDB with the labels that its series would get today. Earlier versions masked
+// less. Matchers see the masked values too, or a reader could guess a secret letter by letter.
 type maskedDB struct {
 	db   *tsdb.DB
 	mask *masking.Series
@@ -41,7 +41,7 @@ func newMaskedDB(db *tsdb.DB, mask *masking.Series) (*maskedDB, error) {
 	}
 	for _, name := range names {
 		values, _, err := q.LabelValues(context.Background(), name, nil)
-		isUnmasked := func(value string) bool { return masking.Label(name, value) != value }
+		isUnmasked := func(value string) bool { return masking.AnyLabel(name, value) != value }
 		if err != nil || slices.ContainsFunc(values, isUnmasked) { // A damaged index can hide such a value.
 			m.affected[name] = true
 			m.affected[masking.LabelVariant] = true

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/prometheus/common/model"
@@ -15,6 +16,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/annotations"
 
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/telemetry/masking"
 )
 
@@ -94,9 +96,20 @@ func (l lister) LabelNames(ctx context.Context, hints *storage.LabelHints, match
 
 func (l lister) LabelValues(ctx context.Context, name string, hints *storage.LabelHints, matchers ...*labels.Matcher) ([]string, annotations.Annotations, error) {
 	// The escaped name has no dot or slash, so it cannot lead to another path.
-	values, warnings, err := l.names(ctx, "api/v1/label/"+model.EscapeName(name, model.ValueEncodingEscaping)+"/values", hints, matchers)
+	path := "api/v1/label/" + model.EscapeName(name, model.ValueEncodingEscaping) + "/values"
+	values, warnings, err := l.names(ctx, path, hints, matchers)
+	// The route of an endpoint stays, even if it looks like one with a key.
+	endpoints := sync.OnceValue(func() []string {
+		ofNoCall := labels.MustNewMatcher(labels.MatchEqual, masking.LabelEndpoint, "")
+		hasRoute := labels.MustNewMatcher(labels.MatchNotEqual, name, "")
+		routes, _, _ := l.names(ctx, path, hints, append(slices.Clip(matchers), ofNoCall, hasRoute))
+		return routes
+	})
 	for i, value := range values {
-		values[i] = masking.Label(name, value)
+		values[i] = masking.AnyLabel(name, value)
+		if name == tally.LabelRoute && values[i] != value && slices.Contains(endpoints(), value) {
+			values[i] = masking.Label(name, value)
+		}
 	}
 	slices.Sort(values)
 	return slices.Compact(values), warnings, err

@@ -144,7 +144,7 @@ func (a adminStats) Stats(byLabel string, limit int) (*tsdb.Stats, error) {
 	postings.LabelValuePairsStats = slices.Clone(postings.LabelValuePairsStats)
 	for i, pair := range postings.LabelValuePairsStats {
 		name, value, _ := strings.Cut(pair.Name, "=")
-		postings.LabelValuePairsStats[i].Name = name + "=" + masking.Label(name, value)
+		postings.LabelValuePairsStats[i].Name = name + "=" + masking.AnyLabel(name, value)
 	}
 	stats.IndexPostingStats = &postings
 	return stats, nil

@@ -83,6 +83,9 @@ func (s maskedTraces) Operations(ctx context.Context, service string) ([]jaegera
 	seen := map[jaegerapi.Operation]bool{}
 	for _, op := range all {
 		op.Name = redact.SpanName(op.Name)
+		if op.Kind != "server" { // The span of a call and that of its stage have the url_pattern.
+			op.Name = redact.CallPattern(op.Name)
+		}
 		if !seen[op] {
 			masked = append(masked, op)
 		}

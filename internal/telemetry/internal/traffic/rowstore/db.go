@@ -112,7 +112,7 @@ type DB struct {
 	dirty    map[period]dirtyState
 	attrSets attrSets
 	// newlyMasked has those whose masked names are not stored yet.
-	newlyMasked []*AttrSet
+	newlyMasked []maskedSet
 	explained   map[Meaning]*AttrSet // a cache
 	processes   []*process           // by ID
 	senders     map[string]*process

@@ -9,18 +9,24 @@ import (
 	"github.com/binnacle-project/binnacle/internal/telemetry/masking"
 )
 
-// This file masks the attribute sets that versions before 0.10 have stored. Rows refer to them by number, so no count
+// This file masks the attribute sets that earlier versions have stored. Rows refer to them by number, so no count
 // changes, and their streams go on with the masked points of running gateways.
 
 // maskLocked gives an attribute set that is being loaded the names that it would get today.
 func (db *DB) maskLocked(s *AttrSet) {
-	masked := db.o.Masking.Labels(s.Labels)
-	if labels.Equal(masked, s.Labels) {
-		return
+	if masked := db.o.Masking.ByValues(s.Labels); !labels.Equal(masked, s.Labels) {
+		s.Labels = masked
+		s.Key.Route = masking.Label(tally.LabelRoute, s.Key.Route)
+		db.newlyMasked = append(db.newlyMasked, maskedSet{s.id, s.encode()})
 	}
-	s.Labels = masked
-	s.Key.Route = masking.Label(tally.LabelRoute, s.Key.Route)
-	db.newlyMasked = append(db.newlyMasked, s)
+	s.Labels = db.o.Masking.Labels(s.Labels)
+}
+
+// A maskedSet is the new record of an attribute set from before 0.10. The keys in its paths stay on the disk, because
+// a manager that returns to 0.10 gets points with those.
+type maskedSet struct {
+	id     uint32
+	record []byte
 }
 
 // storeMasked removes the secrets from the files too, because backups copy those. A full disk leaves that to the next start.
@@ -31,7 +37,7 @@ func (db *DB) storeMasked(ctx context.Context) error {
 		}
 		b := db.newBatch()
 		for _, s := range db.newlyMasked {
-			b.set(numberedKey(keyAttrSet, s.id), s.encode())
+			b.set(numberedKey(keyAttrSet, s.id), s.record)
 		}
 		db.newlyMasked = nil
 		if err := db.commitLocked(b); err != nil {
