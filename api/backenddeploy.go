@@ -2,8 +2,10 @@ package api
 
 import (
 	"context"
+	"encoding/json"
 	"net/http"
 	"net/url"
+	"strconv"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -15,7 +17,7 @@ type BackendDeploy struct {
 	ID uint64 `json:"id,omitempty"`
 	// Group is that of the gateways whose requests reach the backend.
 	Group binnacle.Group `json:"group,omitempty"`
-	// Backend is its name, or its host if it has none.
+	// Backend is its name, or its host if it has none. A name is qualified, as in "payroll/api", if another has had it first.
 	Backend         string `json:"backend"`
 	Version         string `json:"version"`
 	PreviousVersion string `json:"previous_version,omitempty"`
@@ -27,7 +29,9 @@ type BackendDeploy struct {
 	Detected time.Time `json:"detected"`
 	// RecordedBy names who has recorded it. It is empty if only traces have shown it.
 	RecordedBy string `json:"recorded_by,omitempty"`
-	// Link is an http or https URL, such as that of a pipeline's run.
+	// Traces says what they show of a record. It is empty if the backend reports no versions in its spans.
+	Traces TracedState `json:"traces,omitempty"`
+	// Link is an http or https URL, such as that of a pipeline's run. Its query is masked.
 	Link string `json:"link,omitempty"`
 	// Hosts has the addresses at which the gateways call it. A service behind another backend has none.
 	Hosts []binnacle.BackendID `json:"hosts,omitempty"`
@@ -38,6 +42,18 @@ type BackendDeploy struct {
 	// Traffic compares the times before and after it. The data of its event lacks it.
 	Traffic *BackendDeployTraffic `json:"traffic,omitempty"`
 }
+
+// TracedState says whether traces have shown a recorded version.
+type TracedState string
+
+// The states of a record.
+const (
+	TracesSeen TracedState = "seen"
+	// TracesAwaited is also the state of a version that crashes at its start.
+	TracesAwaited TracedState = "awaited"
+	// TracesMissing says that another version has since served for ten minutes without harm. No incident names such a record.
+	TracesMissing TracedState = "missing"
+)
 
 // BackendDeployTraffic is the traffic of up to ten minutes on each side of a backend's deploy. The backend's
 // previous and next deploys shorten those times.
@@ -73,7 +89,8 @@ type NewBackendDeploy struct {
 	Backend string `json:"backend"`
 	// Version has at most 100 bytes.
 	Version string `json:"version"`
-	// Link is an http or https URL of at most 500 bytes, without a user or a password. Every viewer can read it.
+	// Link is an http or https URL of at most 500 bytes, without a user or a password. Every viewer can read it,
+	// apart from the values of its query that look secret.
 	Link string `json:"link,omitempty"`
 	// Environment and Service select the gateways that call this copy of the backend. Environment is required if
 	// gateways of several environments call it. A hyphen stands for gateways that report none.
@@ -94,6 +111,12 @@ type RecordedDeploys struct {
 // RecordBackendDeploy calls POST /v1/backend-deploys.
 func (c *Client) RecordBackendDeploy(ctx context.Context, d NewBackendDeploy) (RecordedDeploys, error) {
 	return call[RecordedDeploys](ctx, c, http.MethodPost, "/v1/backend-deploys", d)
+}
+
+// RemoveBackendDeploy calls DELETE /v1/backend-deploys/{id}.
+func (c *Client) RemoveBackendDeploy(ctx context.Context, id uint64) error {
+	_, err := call[json.RawMessage](ctx, c, http.MethodDelete, "/v1/backend-deploys/"+strconv.FormatUint(id, 10), nil)
+	return err
 }
 
 // DeploysWithBackends is Deploys with those of backends.

@@ -18,6 +18,8 @@ type BackendName struct {
 	Hosts []NamedHost `json:"hosts"`
 	// Warnings name the hosts that no gateway calls, and say what else keeps the name from holding.
 	Warnings []string `json:"warnings,omitempty"`
+	// Moved is set only in the answer to a rename. It has the silences and marks that now have this name.
+	Moved []string `json:"moved,omitempty"`
 	// Version changes with the hosts that the team has given. It is empty if there are none. Send it as If-Match.
 	Version string `json:"version,omitempty"`
 }
@@ -27,6 +29,8 @@ type NamedHost struct {
 	// Host stands for all its ports if it has none.
 	Host   binnacle.BackendID `json:"host"`
 	Source NameSource         `json:"source"`
+	// OnlyIn names the services whose traces give it this name, if those of others do not.
+	OnlyIn []string `json:"only_in,omitempty"`
 	// TracedName is the name that traces give to the host, if the team has given another.
 	TracedName string `json:"traced_name,omitempty"`
 	// CountedAs is the host without its port, if a stock KrakenD counts its calls.

@@ -36,11 +36,13 @@ type SenderCounts struct {
 
 // Sender is one source of telemetry.
 type Sender struct {
-	// ID is the label instance of its series.
+	// ID is the label instance of its series. It has a suffix, as in "host-1~shop", if another service has had that first.
 	ID   binnacle.NodeID `json:"id"`
 	Name string          `json:"name"`
-	// Service is its service.name. It is empty for a node.
+	// Service is its service.name, or QualifiedService if other gateways have had that first. It is empty for a node.
 	Service string `json:"service,omitempty"`
+	// QualifiedService is NAMESPACE/NAME. It is set for a gateway that has a namespace or a namesake.
+	QualifiedService string `json:"qualified_service,omitempty"`
 	// Environment is its deployment.environment, if it has one.
 	Environment string `json:"environment,omitempty"`
 	// ServiceSince is the first export of its service in its environment, if the manager has seen that.
@@ -105,6 +107,8 @@ type Declaration struct {
 	Since    time.Time      `json:"since"`
 	// Environment is set only for a group that the manager has derived. Its Position is PositionDerived.
 	Environment string `json:"environment,omitempty"`
+	// Namespace is set only for such a group, if another namespace holds the name of its service. A hyphen stands for none.
+	Namespace string `json:"-"`
 	// Version changes with the group and the position that were declared. Send it as If-Match.
 	Version string `json:"version,omitempty"`
 }

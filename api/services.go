@@ -16,8 +16,11 @@ type ServiceList struct {
 
 // ServiceMember is one service in one environment.
 type ServiceMember struct {
-	// Service is the service.name of unmanaged gateways, or the group of nodes.
+	// Service is the service.name of unmanaged gateways, or the group of nodes. It is QualifiedService if gateways of
+	// another namespace have had that name first.
 	Service string `json:"service"`
+	// QualifiedService is NAMESPACE/NAME, which selects no namesake. It is set if it has a namespace or a namesake.
+	QualifiedService string `json:"qualified_service,omitempty"`
 	// Environment is empty if its gateways name none.
 	Environment string `json:"environment"`
 	// Group is the label of its series and alerts. That of a cluster's first service is empty.

@@ -90,6 +90,7 @@ func (m *Manager) openOnCall(ctx context.Context, status operatorapi.Options) er
 	m.notifier = s.Notifier
 	m.silences = s.Silences
 	m.standby = s.Standby
+	m.backendFollowers = s.BackendFollowers()
 	m.set.RegisterMetricsWriter(m.writeCertificateExpiry)
 	return nil
 }

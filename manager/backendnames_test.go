@@ -68,3 +68,34 @@ func TestBackendNames(t *testing.T) {
 		t.Errorf("got %s after a restore", got)
 	}
 }
+
+func TestARenameCarriesSilencesAndMarksAlong(t *testing.T) {
+	parallel(t)
+	m := startTest(t, nil)
+	newFleetOfPayments(t, m)
+	operator := newAPIToken(t, m, "operator").Secret
+	call := func(method, path, body string) string {
+		t.Helper()
+		w, r := httptest.NewRecorder(), httptest.NewRequest(method, path, strings.NewReader(body))
+		r.Header.Set("Authorization", "Bearer "+operator)
+		m.handler.ServeHTTP(w, r)
+		if w.Code >= http.StatusBadRequest {
+			t.Fatalf("%s %s: got %d %s", method, path, w.Code, w.Body)
+		}
+		return w.Body.String()
+	}
+	for _, name := range []string{"cart", "stock"} {
+		call("PUT", "/v1/backend-names/"+name, fmt.Sprintf(`{"hosts": ["%s-1:80", "%[1]s-2:80"]}`, name))
+		call("POST", "/v1/silences", fmt.Sprintf(`{"matchers": [{"name": "backend", "value": %q}], "duration": "1h", "reason": "work"}`, name))
+		call("PUT", "/v1/marks", fmt.Sprintf(`{"service": "payments", "route": "/home", "backend": %q, "level": "optional"}`, name))
+	}
+	call("PUT", "/v1/backend-names/spare", `{"hosts": ["stock-2:80"]}`)
+	if answer := call("PUT", "/v1/backend-names/basket", `{"hosts": ["cart-1:80", "cart-2:80"]}`); !strings.Contains(answer, `"moved":["silence `) {
+		t.Errorf("got %s; want it to say what has moved", answer)
+	}
+	for _, path := range []string{"/v1/silences", "/v1/marks"} {
+		if got := call("GET", path, ""); strings.Contains(got, `"cart"`) || !strings.Contains(got, `"basket"`) || !strings.Contains(got, `"stock"`) {
+			t.Errorf("%s: got %s; want basket in the place of cart, and stock as it was", path, got)
+		}
+	}
+}

@@ -15,7 +15,7 @@ import (
 // feature is one more row. All parts of the manager are open when this is called.
 func (m *Manager) features() []feature.Feature {
 	return []feature.Feature{
-		backendnames.API{Names: m.pipeline.BackendNames, Known: m.knownBackends}.Feature(),
+		backendnames.API{Names: m.pipeline.BackendNames, Known: m.knownBackends, Followers: m.backendFollowers}.Feature(),
 		(&backendnames.Learner{Names: m.pipeline.BackendNames, Traces: m.scanner(), Activity: m.activity, Log: m.log}).Feature(),
 		m.clockFeature(),
 		m.clearText.Feature(),

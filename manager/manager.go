@@ -46,6 +46,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/keys/keyrotation"
 	"github.com/binnacle-project/binnacle/manager/internal/keys/restore"
 	"github.com/binnacle-project/binnacle/manager/internal/keys/safekeeping"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/diagnostics"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/pipeline"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
@@ -123,17 +124,19 @@ type Manager struct {
 	heart       *heartbeat.Heart
 	tokenExpiry *tokens.Expiry
 	silences    *silences.Store
-	incidents   *incident.Watcher
-	self        *selfTelemetry
-	diagnostics *diagnostics.Service
-	quotas      *quotas.Desk
-	shares      *shares.Service
-	credentials *credentiallists.Lists
-	nodeAPI     *nodeapi.API
-	operatorAPI *operatorapi.API
-	handler     http.Handler // of operatorAPI
-	prefix      urlprefix.Prefix
-	setup       *setup.API
+	// backendFollowers keep what names a backend.
+	backendFollowers []backendnames.Follower
+	incidents        *incident.Watcher
+	self             *selfTelemetry
+	diagnostics      *diagnostics.Service
+	quotas           *quotas.Desk
+	shares           *shares.Service
+	credentials      *credentiallists.Lists
+	nodeAPI          *nodeapi.API
+	operatorAPI      *operatorapi.API
+	handler          http.Handler // of operatorAPI
+	prefix           urlprefix.Prefix
+	setup            *setup.API
 
 	revocations *revocations.Keeper // they outlive a restore of the store
 	programs    programs

@@ -82,8 +82,9 @@ var oneGroup = map[string]bool{
 	"POST /v1/incidents/{id}/notes": true, // on the incidents of its group
 	"POST /v1/incidents/{id}/usual": true, // on the incidents of its group
 
-	"POST /v1/deploys/{id}/dismiss": false, // unless the deploy is of its group
-	"POST /v1/backend-deploys":      false,
+	"POST /v1/deploys/{id}/dismiss":   false, // unless the deploy is of its group
+	"DELETE /v1/backend-deploys/{id}": false,
+	"POST /v1/backend-deploys":        false,
 
 	"GET /v1/groups":            true, // it gets its own
 	"GET /v1/rollouts":          true, // likewise

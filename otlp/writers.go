@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/identity"
+	"github.com/binnacle-project/binnacle/internal/counts/meaning"
 	"github.com/binnacle-project/binnacle/internal/logs/events"
 	"github.com/binnacle-project/binnacle/internal/logs/eventsink"
 	"github.com/binnacle-project/binnacle/otlp/wire"
@@ -41,7 +43,7 @@ const (
 type writers struct {
 	seed maphash.Seed
 	mu   sync.Mutex // guards what follows
-	by   map[string]*writer
+	by   map[identity.Instance]*writer
 }
 
 // writer is one identity.
@@ -53,22 +55,22 @@ type writer struct {
 	peer     netip.Addr // of the last request
 }
 
-func newWriters() *writers { return &writers{seed: maphash.MakeSeed(), by: map[string]*writer{}} }
+func newWriters() *writers {
+	return &writers{seed: maphash.MakeSeed(), by: map[identity.Instance]*writer{}}
+}
 
 // observe records who sent a resource, and returns a message if it reveals a conflict.
 func (w *writers) observe(res *wire.Resource, peer netip.Addr, now time.Time) (conflict string) {
-	attrs := attributes{&res.Attrs}
-	service, _ := attrs.get(attrServiceName)
-	instance, _ := attrs.get(attrServiceInstance)
+	of := meaning.InstanceOf(res.Attrs)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	one := w.by[service+"\x00"+instance]
+	one := w.by[of]
 	if one == nil {
 		if len(w.by) >= maxWriters {
 			clear(w.by)
 		}
 		one = &writer{starts: map[uint64]uint64{}, peer: peer}
-		w.by[service+"\x00"+instance] = one
+		w.by[of] = one
 	}
 	before := one.peer
 	one.peer = peer
@@ -88,7 +90,7 @@ func (w *writers) observe(res *wire.Resource, peer netip.Addr, now time.Time) (c
 		from = fmt.Sprintf("from %s and from %s", before, peer)
 	}
 	return fmt.Sprintf("two processes send as service.name %q, service.instance.id %q, %s, and overwrite each other's series: give each a unique "+
-		"service.instance.id, for example with OTEL_RESOURCE_ATTRIBUTES=service.instance.id=NAME (KrakenD takes that from version 2.12)", service, instance, from)
+		"service.instance.id, for example with OTEL_RESOURCE_ATTRIBUTES=service.instance.id=NAME (KrakenD takes that from version 2.12)", of.Name, of.ID, from)
 }
 
 // startWentBack reports whether a counter's start time has gone back.

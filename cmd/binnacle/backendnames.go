@@ -49,6 +49,9 @@ func printBackendNames(w io.Writer, names []api.BackendName) {
 
 func noteOnHost(h api.NamedHost) string {
 	var notes []string
+	if h.OnlyIn != nil {
+		notes = append(notes, "only in "+words.And(h.OnlyIn))
+	}
 	if h.TracedName != "" {
 		notes = append(notes, "traces call it "+h.TracedName)
 	}
@@ -78,7 +81,8 @@ given this name before, and the name wins over one from traces. A host without a
 					hosts = append(hosts, string(h.Host)+onlyIf(h.Source == api.NamedByTraces, " (from traces)"))
 				}
 				printWarnings(cmd.ErrOrStderr(), saved.Warnings)
-				return conn.done(cmd, saved, "The backend %s is at %s.\n", saved.Name, words.And(hosts))
+				moved := onlyIf(saved.Moved != nil, " Moved to this name: "+words.And(saved.Moved)+".")
+				return conn.done(cmd, saved, "The backend %s is at %s.%s\n", saved.Name, words.And(hosts), moved)
 			})
 		},
 	}

@@ -40,7 +40,7 @@ func newDeploys(conn *connection) *cobra.Command {
 	within.register(cmd.Flags(), "")
 	selected.register(cmd.Flags())
 	cmd.Flags().BoolVar(&withBackends, "backends", false, "also list the deploys of backends, with their failures and latency before and after")
-	cmd.AddCommand(newDeploysCheck(conn), newDeploysWait(conn), newDeploysDismiss(conn), newDeploysRecord(conn))
+	cmd.AddCommand(newDeploysCheck(conn), newDeploysWait(conn), newDeploysDismiss(conn), newDeploysRecord(conn), newDeploysUnrecord(conn))
 	return conn.watchable(cmd)
 }
 
@@ -87,7 +87,8 @@ func printDeploys(w io.Writer, list []api.Deploy) {
 // reasonOfDeploy adds to the reason what would make a reader look closer.
 func reasonOfDeploy(d api.Deploy) string {
 	if b := d.OfBackend; b != nil {
-		return strings.TrimSpace(cmp.Or(b.Traffic, new(api.BackendDeployTraffic)).Text + " " + b.Link)
+		doubt := map[api.TracedState]string{api.TracesAwaited: "Not seen in traces yet. ", api.TracesMissing: "Not seen in traces: another version has gone on serving. "}
+		return strings.TrimSpace(doubt[b.Traces] + cmp.Or(b.Traffic, new(api.BackendDeployTraffic)).Text + " " + b.Link)
 	}
 	reason := d.Reason
 	if d.FollowUp != nil {

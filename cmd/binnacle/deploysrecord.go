@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -50,4 +51,22 @@ A backend that sends traces with a service.version needs no record, unless you w
 	f.StringVar(&request.Service, "service", "", "`NAME` of the service of those gateways (default all that call the backend)")
 	f.StringVar(&started, "started", "", "`TIME` at which the deploy began, within the last day: "+timerange.Forms+" (default now)")
 	return cmd
+}
+
+func newDeploysUnrecord(conn *connection) *cobra.Command {
+	return &cobra.Command{
+		Use: "unrecord ID", Short: "Remove the record of a backend's deploy", Args: exactArgs(1),
+		Long: `Use this if a pipeline has recorded a deploy that did not happen. "binnacle deploys --backends" lists the ids.
+A deploy that traces have shown stays, without its link.`,
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
+			id, err := strconv.ParseUint(args[0], 10, 64)
+			if err != nil {
+				return usageError{fmt.Errorf("ID %.40q: want a number, as `binnacle deploys --backends` lists them", args[0])}
+			}
+			if err := c.RemoveBackendDeploy(ctx, id); err != nil {
+				return err
+			}
+			return conn.done(cmd, map[string]uint64{"deleted": id}, "Removed the record of deploy %d.\n", id)
+		}),
+	}
 }

@@ -46,7 +46,7 @@ func (o *serviceFlags) choice(flags *pflag.FlagSet) (c services.Choice) {
 func directoryOf(senders []api.Sender) (d services.Directory) {
 	for _, s := range senders {
 		if s.Role == string(dialect.Gateway) {
-			d = append(d, services.Member{Service: s.Service, Environment: s.Environment, Group: s.Group})
+			d = append(d, services.Member{Service: s.Service, Qualified: s.QualifiedService, Environment: s.Environment, Group: s.Group})
 		}
 	}
 	return d

@@ -18,7 +18,11 @@ func BackendDeployPhrases(d api.BackendDeploy) []api.Phrase {
 
 	what := fmt.Sprintf("Version %s of backend %s", words.Clip(d.Version, maxVersionBytes), d.Backend)
 	link := fmt.Sprint("/deploys/", d.ID)
-	phrases := [deployPhrases]api.Phrase{{Text: " "}, {Text: what, Link: link}, {Text: " was deployed at "}, {Time: d.Started}, {Text: ", which may be a coincidence."}}
+	verb, doubt := " was deployed at ", ", which may be a coincidence."
+	if d.Traces == api.TracesAwaited {
+		verb, doubt = " was recorded at ", ", and not seen in traces."
+	}
+	phrases := [deployPhrases]api.Phrase{{Text: " "}, {Text: what, Link: link}, {Text: verb}, {Time: d.Started}, {Text: doubt}}
 	return phrases[:]
 }
 

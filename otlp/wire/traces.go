@@ -21,6 +21,8 @@ type ResourceSpans struct {
 	Dropped uint32 // attributes
 	Schema  string
 	Scopes  []ScopeSpans
+	// Qualified is as in Resource.
+	Qualified Names
 
 	raw  []byte // of the ResourceSpans message
 	desc []byte // of the Resource message in it

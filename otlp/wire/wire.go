@@ -67,6 +67,8 @@ type Resource struct {
 	// empty until then.
 	Role  string
 	Group binnacle.Group
+	// Qualified has the names that a manager uses in the place of the stated ones. They are not encoded.
+	Qualified Names
 	// Edited must be set by whoever changes the attributes of a point or an exemplar, so that they are encoded.
 	Edited bool
 

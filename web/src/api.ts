@@ -357,7 +357,7 @@ export interface BackendDeploy {
   id?: number;
   /** `group` is that of the gateways whose requests reach the backend. */
   group?: string;
-  /** `backend` is its name, or its host if it has none. */
+  /** `backend` is its name, or its host if it has none. A name is qualified, as in "payroll/api", if another has had it first. */
   backend: string;
   version: string;
   previous_version?: string;
@@ -369,7 +369,9 @@ export interface BackendDeploy {
   detected: string;
   /** `recorded_by` names who has recorded it. It is empty if only traces have shown it. */
   recorded_by?: string;
-  /** `link` is an http or https URL, such as that of a pipeline's run. */
+  /** `traces` says what they show of a record. It is empty if the backend reports no versions in its spans. */
+  traces?: TracedState;
+  /** `link` is an http or https URL, such as that of a pipeline's run. Its query is masked. */
   link?: string;
   /** `hosts` has the addresses at which the gateways call it. A service behind another backend has none. */
   hosts?: string[];
@@ -422,6 +424,8 @@ export interface BackendName {
   hosts: NamedHost[] | null;
   /** `warnings` name the hosts that no gateway calls, and say what else keeps the name from holding. */
   warnings?: string[];
+  /** `moved` is set only in the answer to a rename. It has the silences and marks that now have this name. */
+  moved?: string[];
   /** `version` changes with the hosts that the team has given. It is empty if there are none. Send it as If-Match. */
   version?: string;
 }
@@ -2334,6 +2338,8 @@ export interface NamedHost {
   /** `host` stands for all its ports if it has none. */
   host: string;
   source: NameSource;
+  /** `only_in` names the services whose traces give it this name, if those of others do not. */
+  only_in?: string[];
   /** `traced_name` is the name that traces give to the host, if the team has given another. */
   traced_name?: string;
   /** `counted_as` is the host without its port, if a stock KrakenD counts its calls. */
@@ -2356,7 +2362,7 @@ export interface NewBackendDeploy {
   backend: string;
   /** `version` has at most 100 bytes. */
   version: string;
-  /** `link` is an http or https URL of at most 500 bytes, without a user or a password. Every viewer can read it. */
+  /** `link` is an http or https URL of at most 500 bytes, without a user or a password. Every viewer can read it, apart from the values of its query that look secret. */
   link?: string;
   /** `environment` and `service` select the gateways that call this copy of the backend. `environment` is required if gateways of several environments call it. A hyphen stands for gateways that report none. */
   environment?: string;
@@ -3537,11 +3543,13 @@ export interface Saturation {
 
 /** Sender is one source of telemetry. */
 export interface Sender {
-  /** `id` is the label instance of its series. */
+  /** `id` is the label instance of its series. It has a suffix, as in "host-1~shop", if another service has had that first. */
   id: string;
   name: string;
-  /** `service` is its service.name. It is empty for a node. */
+  /** `service` is its service.name, or `qualified_service` if other gateways have had that first. It is empty for a node. */
   service?: string;
+  /** `qualified_service` is NAMESPACE/NAME. It is set for a gateway that has a namespace or a namesake. */
+  qualified_service?: string;
   /** `environment` is its deployment.environment, if it has one. */
   environment?: string;
   /** `service_since` is the first export of its service in its environment, if the manager has seen that. */
@@ -3649,8 +3657,10 @@ export interface ServiceList {
 
 /** ServiceMember is one service in one environment. */
 export interface ServiceMember {
-  /** `service` is the service.name of unmanaged gateways, or the group of nodes. */
+  /** `service` is the service.name of unmanaged gateways, or the group of nodes. It is `qualified_service` if gateways of another namespace have had that name first. */
   service: string;
+  /** `qualified_service` is NAMESPACE/NAME, which selects no namesake. It is set if it has a namespace or a namesake. */
+  qualified_service?: string;
   /** `environment` is empty if its gateways name none. */
   environment: string;
   /** `group` is the label of its series and alerts. That of a cluster's first service is empty. */
@@ -3959,6 +3969,9 @@ export interface TracedCaller {
   /** `last` is the start of its newest request. */
   last: string;
 }
+
+/** TracedState says whether traces have shown a recorded version. */
+export type TracedState = "seen" | "awaited" | "missing";
 
 /** Traffic is what an endpoint served in a window. */
 export interface Traffic {

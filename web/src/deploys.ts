@@ -127,3 +127,7 @@ export function findingWords(f: DeployFinding): string {
       return `is ${f.what}: ${counts}`;
   }
 }
+
+/** The deploy of a backend gets no verdict, but its record can lack the traces. */
+export const stateOfBackend = ({ traces }: BackendDeploy): string =>
+  traces === "awaited" || traces === "missing" ? "not seen in traces" : "not judged";

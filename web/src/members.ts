@@ -66,6 +66,15 @@ export function hasSiblings(members: readonly ServiceMember[], member: ServiceMe
   return members.some((m) => m.service === member.service && m.group !== member.group && !m.gone);
 }
 
+/** The plain name of a member also selects the later ones of that name in other namespaces. */
+function selectingName(
+  members: readonly ServiceMember[],
+  { service, environment, qualified_service }: ServiceMember,
+): string {
+  const hasNamesake = members.some((m) => m.environment === environment && m.service.endsWith(`/${service}`));
+  return (hasNamesake && qualified_service) || service;
+}
+
 /** The filters that select one group, by its names where they can. */
 export function filtersOfGroup(members: readonly ServiceMember[], group: string): Scope {
   const member = memberOf(members, group);
@@ -73,7 +82,7 @@ export function filtersOfGroup(members: readonly ServiceMember[], group: string)
   const needsEnvironment = member.environment !== "" || hasSiblings(members, member);
   return {
     ...ALL_SERVICES,
-    service: member.service,
+    service: selectingName(members, member),
     ...(needsEnvironment && { environment: member.environment || NO_ENVIRONMENT }),
   };
 }

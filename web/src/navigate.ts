@@ -28,7 +28,7 @@ export function scopeOfView({ route: { page, query }, data }: State): Scope {
   const scope = scopeOf(query);
   if (page !== "traces") return scope;
   const members = loaded(data, membersPath()).body?.items ?? [];
-  return { ...scope, service: valuesOf(scope.service).filter((name) => members.some((m) => m.service === name)) };
+  return { ...scope, service: valuesOf(scope.service).filter((name) => members.some((m) => [m.service, m.qualified_service].includes(name))) };
 }
 
 /** Follows links, back and forward. Called once. */

@@ -63,10 +63,10 @@ func (h *Hosts) Of(service string, series labels.Labels) binnacle.BackendID {
 
 // Observe takes the spans of a resource.
 func (h *Hosts) Observe(res *wire.ResourceSpans) {
-	service, _ := res.Attrs.Get("service.name")
+	service := res.Names().Service
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if !h.wanted.get(service.View()) {
+	if !h.wanted.get(service) {
 		return
 	}
 	for _, scope := range res.Scopes {
@@ -75,7 +75,7 @@ func (h *Hosts) Observe(res *wire.ResourceSpans) {
 		}
 		for i := range scope.Spans {
 			if scope.Spans[i].Kind == int32(ptrace.SpanKindClient) {
-				h.noteLocked(service.View(), read(&scope.Spans[i], ""))
+				h.noteLocked(service, read(&scope.Spans[i], ""))
 			}
 		}
 	}
@@ -83,7 +83,7 @@ func (h *Hosts) Observe(res *wire.ResourceSpans) {
 
 func (h *Hosts) noteLocked(service string, call span) {
 	name := Host(call.address)
-	call.route = redact.Pattern(call.route) // as its label is, even if spans keep their credentials
+	call.route = redact.CallPattern(redact.Pattern(call.route)) // as its label is, even if spans keep their credentials
 	known := h.hosts.get(serviceTarget{service, target{call.endpoint, call.route}})
 	if name == "" || name == known.name {
 		return

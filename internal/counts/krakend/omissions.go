@@ -85,8 +85,7 @@ func (o *Omissions) Observe(res *wire.ResourceSpans) {
 		}
 		for i := range scope.Spans {
 			if s := &scope.Spans[i]; s.Kind == int32(ptrace.SpanKindServer) && mayLackPart(s) {
-				service, _ := res.Attrs.Get("service.name")
-				o.observe(service.View(), s)
+				o.observe(res.Names().Service, s)
 			}
 		}
 	}

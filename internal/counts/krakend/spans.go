@@ -13,6 +13,8 @@ import (
 
 	"github.com/binnacle-project/binnacle/internal/counts/conventions"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/internal/counts/identity"
+	"github.com/binnacle-project/binnacle/internal/counts/meaning"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/route"
 	"github.com/binnacle-project/binnacle/internal/counts/slow"
@@ -87,9 +89,21 @@ type Spans struct {
 	mu             sync.Mutex // guards what follows
 	below          memory[spanID, failure]
 	earlierCallers memory[spanID, caller]
-	usual          memory[serviceEndpoint, *slow.Usual]
+	usual          memory[timedEndpoint, *slow.Usual]
 	// lastFailed has the backend whose calls have opened a circuit breaker, since no span names it afterwards.
-	lastFailed memory[[3]string, string]
+	lastFailed memory[breaker, string]
+}
+
+// A timedEndpoint has a usual duration of its own.
+type timedEndpoint struct {
+	service identity.Service
+	endpoint
+}
+
+// A breaker guards the calls of one gateway to one backend of an endpoint.
+type breaker struct {
+	gateway identity.Instance
+	target
 }
 
 // A span has the attributes that the translation reads. Its texts point into the request.
@@ -143,7 +157,7 @@ func read(from *wire.Span, userAttribute string) span {
 // A translation is that of one resource.
 type translation struct {
 	*Spans
-	sender, service string
+	sender identity.Instance
 	// called has the backend of each call by the span above it.
 	called map[[8]byte]string
 	// callers has them by their server spans. Their texts point into the request.
@@ -174,9 +188,8 @@ func (all *Spans) Translate(res *wire.ResourceSpans) {
 		return
 	}
 	res.Edited = true
-	sender, _ := res.Attrs.Get("service.instance.id")
-	service, _ := res.Attrs.Get("service.name")
-	t := translation{Spans: all, sender: keep(sender.View()), service: keep(service.View()), called: make(map[[8]byte]string, len(calls))}
+	from := meaning.InstanceOf(res.Attrs)
+	t := translation{Spans: all, sender: from, called: make(map[[8]byte]string, len(calls))}
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	for i := range calls {
@@ -221,8 +234,8 @@ func (t *translation) call(s *span) {
 	t.leave(s, f)
 }
 
-func (t *translation) targetOf(s *span) [3]string {
-	return [3]string{t.sender, keep(s.endpoint), keep(s.route)}
+func (t *translation) targetOf(s *span) breaker {
+	return breaker{t.sender, target{keep(s.endpoint), keep(s.route)}}
 }
 
 func (t *translation) backend(s *span) {
@@ -297,10 +310,10 @@ func (t *translation) isSlow(s *span, isServed bool) bool {
 	if s.route == "" || s.Start == 0 || s.End < s.Start {
 		return false
 	}
-	usual := t.usual.get(serviceEndpoint{t.service, endpoint{s.method, s.route}})
+	usual := t.usual.get(timedEndpoint{t.sender.Service, endpoint{s.method, s.route}})
 	if usual == nil {
 		usual = new(slow.Usual)
-		t.usual.put(serviceEndpoint{t.service, endpoint{keep(s.method), keep(s.route)}}, usual)
+		t.usual.put(timedEndpoint{t.sender.Service, endpoint{keep(s.method), keep(s.route)}}, usual)
 	}
 	took := time.Duration(s.End - s.Start)
 	isSlow := usual.IsSlow(took)

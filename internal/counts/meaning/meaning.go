@@ -13,6 +13,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/addresses"
 	"github.com/binnacle-project/binnacle/internal/counts/conventions"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/internal/counts/identity"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/route"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
@@ -83,29 +84,36 @@ func Has(m *wire.Metric, d *dialect.Dialect) bool {
 	return ok || slices.ContainsFunc(d.Histograms, func(h dialect.Histogram) bool { return h.Name == m.Name })
 }
 
+// ServiceOf returns the service that a resource states.
+func ServiceOf(attrs wire.Attrs) identity.Service {
+	return identity.Read(func(names ...string) string { return Text(attrs, names...) })
+}
+
+// InstanceOf returns the instance that a resource states.
+func InstanceOf(attrs wire.Attrs) identity.Instance {
+	return identity.Instance{Service: ServiceOf(attrs), ID: Text(attrs, identity.AttrInstance)}
+}
+
 // SenderOf returns the ID under which the traffic of a resource is shown.
-func SenderOf(o binnacle.Origin, rm *wire.Resource, service string) binnacle.NodeID {
-	if o.Managed {
+func SenderOf(o binnacle.Origin, n wire.Names) binnacle.NodeID {
+	switch {
+	case o.Managed:
 		return o.Node
+	case n.Instance != "":
+		return binnacle.NodeID(Copy(n.Instance))
 	}
-	if id := Text(rm.Attrs, "service.instance.id"); id != "" {
-		return binnacle.NodeID(id)
-	}
-	return binnacle.NodeID(service + "@" + o.Peer.String())
+	return binnacle.NodeID(Copy(n.Service) + "@" + o.Peer.String())
 }
 
 // AddressKey returns the key under which the sender of a resource has its addresses.
-func AddressKey(o binnacle.Origin, attrs wire.Attrs) addresses.Key {
+func AddressKey(o binnacle.Origin, n wire.Names) addresses.Key {
 	if o.Managed {
 		return addresses.OfNode(o.Node)
 	}
-	service, _ := attrs.Get("service.name")
-	instance, _ := attrs.Get("service.instance.id")
-	id := instance.View()
-	if id == "" {
-		id = o.Peer.String()
+	if n.Instance == "" {
+		n.Instance = o.Peer.String()
 	}
-	return addresses.OfService(binnacle.NodeID(id), service.View())
+	return addresses.OfService(binnacle.NodeID(n.Instance), n.Service)
 }
 
 // DialectOf returns the dialect of a resource.
@@ -210,17 +218,15 @@ type lookup interface {
 func Text[A lookup](attrs A, names ...string) string {
 	for _, name := range names {
 		if v, ok := attrs.Get(name); ok {
-			return strings.ToValidUTF8(clip(v.View()), "\uFFFD")
+			return Copy(v.View())
 		}
 	}
 	return ""
 }
 
-func clip(s string) string {
-	if len(s) > maxAttribute {
-		s = s[:maxAttribute]
-	}
-	return strings.Clone(s) // do not hold the request's buffer
+// Copy returns a bounded and valid copy of a text in a request.
+func Copy(text string) string {
+	return strings.ToValidUTF8(strings.Clone(text[:min(len(text), maxAttribute)]), "\uFFFD")
 }
 
 func number(attrs wire.PointAttrs, names ...string) int {

@@ -102,7 +102,7 @@ func (d Directory) Strings() []string { return d.names(Member.String) }
 func (d Directory) Flags() []string {
 	return d.names(func(m Member) string {
 		environment := cmp.Or(m.Environment, NoEnvironment)
-		return "--service " + words.Argument(binnacle.Line(m.Service)) + " --environment " + words.Argument(binnacle.Line(environment))
+		return "--service " + words.Argument(binnacle.Line(d.SelectingName(m))) + " --environment " + words.Argument(binnacle.Line(environment))
 	})
 }
 

@@ -12,12 +12,16 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/identity"
 )
 
 // A Member is one service in one environment.
 type Member struct {
-	// Service is the service.name of unmanaged gateways, or the group of nodes.
+	// Service is the service.name of unmanaged gateways, or the group of nodes. It is Qualified if gateways of another
+	// namespace have had that name first.
 	Service string
+	// Qualified is NAMESPACE/NAME, or empty for a service that has neither a namespace nor a namesake.
+	Qualified string
 	// Environment is empty if the gateways name none.
 	Environment string
 	// Group has its traffic. That of a cluster's first service is empty.
@@ -34,6 +38,18 @@ type Member struct {
 	HasNodes, IsDeclared bool
 	// IsEphemeral says that its environment comes and goes, as a preview does.
 	IsEphemeral bool
+}
+
+// names returns all names that select m. Its plain name also selects its namesakes.
+func (m Member) names() []string {
+	names := []string{m.Service}
+	if m.Alias != "" {
+		names = append(names, m.Alias)
+	}
+	if of, isQualified := identity.ParseQualified(m.Qualified); isQualified {
+		names = append(names, m.Qualified, of.Name)
+	}
+	return names
 }
 
 // A Directory has all members that the manager knows.
@@ -62,7 +78,7 @@ func (d Directory) Select(c Choice) Selection {
 	isEnvironment := sameAs(d.Environments)
 	isChosen := func(m Member) bool {
 		hasService := c.Services.HasFunc(func(name string) bool {
-			return isService(name, m.Service) || m.Alias != "" && isService(name, m.Alias)
+			return slices.ContainsFunc(m.names(), func(own string) bool { return isService(name, own) })
 		})
 		hasEnvironment := c.Environments.HasFunc(func(name string) bool { return isEnvironment(name, m.Environment) })
 		return hasService && hasEnvironment && c.Groups.Has(m.Group)
@@ -83,6 +99,17 @@ func (d Directory) Select(c Choice) Selection {
 		}
 	}
 	return s
+}
+
+// SelectingName returns the shortest name that selects a member and no namesake of its environment.
+func (d Directory) SelectingName(m Member) string {
+	isNamesake := func(other Member) bool {
+		return other.Service != m.Service && other.Environment == m.Environment && slices.Contains(other.names(), m.Service)
+	}
+	if m.Qualified != "" && slices.ContainsFunc(d, isNamesake) {
+		return m.Qualified
+	}
+	return m.Service
 }
 
 // sameAs returns a function that reports whether a typed name means a known one.
@@ -139,9 +166,13 @@ func (d Directory) Environments() []string {
 	return d.names(func(m Member) string { return m.Environment })
 }
 
-// serviceNames is Services with the aliases.
+// serviceNames is Services with all other names that select one.
 func (d Directory) serviceNames() []string {
-	return append(d.Services(), d.names(func(m Member) string { return m.Alias })...)
+	names := d.Services()
+	for _, m := range d {
+		names = append(names, m.names()[1:]...)
+	}
+	return names
 }
 
 func (d Directory) names(of func(Member) string) (names []string) {

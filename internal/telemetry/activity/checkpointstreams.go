@@ -26,7 +26,7 @@ type oldSender struct {
 // lastPoints returns when a resource has last exported to the older version, or 0, and the points that its own continue.
 func (c *checkpoint) lastPoints(o binnacle.Origin, rm *wire.Resource) (at int64, points map[*wire.Point]rowstore.Inherited) {
 	service := meaning.Text(rm.Attrs, "service.name")
-	s, process := c.streams[meaning.SenderOf(o, rm, service)], service+"\x00"+meaning.Text(rm.Attrs, binnacle.AttrProcess)
+	s, process := c.streams[meaning.SenderOf(o, rm.Names())], service+"\x00"+meaning.Text(rm.Attrs, binnacle.AttrProcess)
 	at, points = s.processes[process], map[*wire.Point]rowstore.Inherited{}
 	for i := 0; i < len(rm.Metrics) && at != 0; i++ {
 		m := &rm.Metrics[i]

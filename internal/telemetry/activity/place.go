@@ -48,7 +48,7 @@ func (in *ingest) placeOf(s *rowstore.AttrSet) *place {
 		p.key = in.keyOf(keyID{kind: kindBackend, backend: k.Backend})
 	}
 	if s.Signal <= tally.Calls {
-		in.endpoints.add(s.Key.Backend, s.Key.Route)
+		in.endpoints.add(s.Key.Backend, Caller{id.group, s.Key.Route})
 	}
 	return p
 }

@@ -2,9 +2,10 @@ package activity
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"sort"
-	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -96,7 +97,14 @@ func (a *Aggregator) BackendNodes(id binnacle.BackendID, w time.Duration) []api.
 func (a *Aggregator) BackendEndpoints(id binnacle.BackendID) []string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.endpoints.of(id)
+	return a.endpoints.routesOf(id)
+}
+
+// BackendCallers is BackendEndpoints with the groups, in no order.
+func (a *Aggregator) BackendCallers(id binnacle.BackendID) []Caller {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return slices.Collect(maps.Keys(a.endpoints[id]))
 }
 
 // List answers GET /v1/activity. For an unsupported dimension or window, it returns
@@ -133,31 +141,38 @@ func badRequest(format string, args ...any) error {
 	return &api.Problem{Title: "No such activity", Status: http.StatusBadRequest, Detail: fmt.Sprintf(format, args...)}
 }
 
-// callers remembers which routes call a backend.
-type callers map[binnacle.BackendID]map[string]bool
+// A Caller is a route of a group. Its route is empty if the gateways do not say which has made a call.
+type Caller struct {
+	Group binnacle.Group
+	Route string
+}
 
-// maxCallers bounds the routes that are remembered per backend.
-const maxCallers = 200
+// callers remembers who calls a backend.
+type callers map[binnacle.BackendID]map[Caller]bool
 
-func (c callers) add(id binnacle.BackendID, route string) {
-	if route == "" || id == "" {
+// maxCallers bounds those that are remembered per backend.
+const maxCallers = 400
+
+func (c callers) add(id binnacle.BackendID, from Caller) {
+	if id == "" {
 		return
 	}
-	routes := c[id]
-	if routes == nil {
-		routes = map[string]bool{}
-		c[id] = routes
+	if c[id] == nil {
+		c[id] = map[Caller]bool{}
 	}
-	if len(routes) < maxCallers {
-		routes[route] = true
+	if len(c[id]) < maxCallers {
+		c[id][from] = true
 	}
 }
 
-func (c callers) of(id binnacle.BackendID) []string {
-	out := make([]string, 0, len(c[id]))
-	for r := range c[id] {
-		out = append(out, r)
+// routesOf returns the routes in order.
+func (c callers) routesOf(id binnacle.BackendID) []string {
+	routes := make([]string, 0, len(c[id]))
+	for from := range c[id] {
+		if from.Route != "" {
+			routes = append(routes, from.Route)
+		}
 	}
-	sort.Slice(out, func(i, j int) bool { return strings.Compare(out[i], out[j]) < 0 })
-	return out
+	slices.Sort(routes)
+	return slices.Compact(routes)
 }

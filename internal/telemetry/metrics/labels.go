@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	binnacle "github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/identity"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
@@ -27,13 +28,6 @@ const (
 	maxLabels     = 64
 	maxNameBytes  = 256
 	maxValueBytes = 2048
-)
-
-// Resource attributes that become labels of every series, instead of target_info.
-const (
-	attrServiceName      = "service.name"
-	attrServiceNamespace = "service.namespace"
-	attrServiceInstance  = "service.instance.id"
 )
 
 // identityLabels identify a series' sender. A point attribute with one of these
@@ -85,11 +79,11 @@ func resourceLabels(attrs wire.Attrs) (base, info []label) {
 	for _, a := range attrs {
 		v := a.Value
 		switch a.Key {
-		case attrServiceName:
+		case identity.AttrName:
 			job = v.String()
-		case attrServiceNamespace:
+		case identity.AttrNamespace:
 			namespace = v.String()
-		case attrServiceInstance:
+		case identity.AttrInstance:
 			base = addFirst(base, label{binnacle.LabelInstance, v.String()})
 		case binnacle.AttrGroup:
 			base = addFirst(base, label{binnacle.LabelGroup, v.String()})

@@ -42,11 +42,11 @@ func (w *writer) traffic(res *resource, rm *wire.Resource) (newest int64, err er
 	if w.s.traffic == nil {
 		return newest, nil
 	}
-	service, d := meaning.Text(rm.Attrs, attrServiceName), meaning.DialectOf(rm)
+	service, d := meaning.Copy(rm.Names().Service), meaning.DialectOf(rm)
 	role, group := dialect.Role(rm.Role), rm.Group
 	if role == "" { // The store is used without a manager.
 		role, group = w.s.opts.Declared.RoleOf(w.origin, service, d)
-		w.s.traffic.Addresses().NoteMetrics(meaning.AddressKey(w.origin, rm.Attrs), w.origin.Peer)
+		w.s.traffic.Addresses().NoteMetrics(meaning.AddressKey(w.origin, rm.Names()), w.origin.Peer)
 	}
 	if service == binnacle.ServiceManager {
 		return newest, nil
@@ -127,9 +127,10 @@ func (w *writer) survey(res *resource, rm *wire.Resource, service string, wanted
 		res.sender = b.Labels()
 	}
 	o := &w.origin
-	x := rowstore.Export{Sender: rowstore.Sender{Labels: res.sender, Node: meaning.SenderOf(*o, rm, service), Managed: o.Managed}, Revision: o.Revision, Budget: budget{w.s.table, res.owner}}
+	names := rm.Names()
+	x := rowstore.Export{Sender: rowstore.Sender{Labels: res.sender, Node: meaning.SenderOf(*o, names), Managed: o.Managed}, Revision: o.Revision, Budget: budget{w.s.table, res.owner}}
 	x.Shift = rm.Shift.Milliseconds()
-	x.AddressKey = meaning.AddressKey(*o, rm.Attrs)
+	x.AddressKey = meaning.AddressKey(*o, names)
 	x.ServiceName = service
 	if !o.Managed {
 		x.Version = meaning.Text(rm.Attrs, "service.version")

@@ -67,6 +67,7 @@ var managerLayers = [][]string{
 
 // allowed are the imports within a layer that are wanted.
 var allowed = map[[2]string]string{
+	{"internal/counts/krakend", "internal/counts/meaning"}:        "the translation of spans keeps each sender's memories apart",
 	{"internal/telemetry/activity", "internal/telemetry/metrics"}: "activity follows the store of traffic, which the metrics store owns",
 	{"internal/telemetry/remote", "internal/telemetry/metrics"}:   "a remote engine extends the metrics store",
 	{"internal/telemetry/remote", "internal/telemetry/traces"}:    "a remote engine extends the trace store",

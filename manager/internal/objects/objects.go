@@ -125,6 +125,11 @@ func (s *Store[T]) Change(ctx context.Context, title, name string, edit func(pre
 	if err := feature.Claim(ctx, title, func() string { return s.Version(name) }); err != nil {
 		return err
 	}
+	return s.Rewrite(ctx, edit)
+}
+
+// Rewrite is Change for a call that has claimed another object, from whose change this one follows.
+func (s *Store[T]) Rewrite(ctx context.Context, edit func(present map[string]T) (map[string]*T, error)) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	present, keys := s.read()
@@ -132,9 +137,15 @@ func (s *Store[T]) Change(ctx context.Context, title, name string, edit func(pre
 	if err != nil {
 		return err
 	}
+	staying := len(present)
+	for name, object := range changed {
+		if object == nil && keys[name] != nil {
+			staying--
+		}
+	}
 	writes := map[string]*T{}
 	for name, object := range changed {
-		if object != nil && keys[name] == nil && len(present) >= s.kind.Limit {
+		if object != nil && keys[name] == nil && staying >= s.kind.Limit {
 			return httpkit.Fail(http.StatusConflict, "the manager has %d %s, which is its limit: remove one first", s.kind.Limit, s.kind.Plural)
 		}
 		s.plan(writes, name, keys[name], object)

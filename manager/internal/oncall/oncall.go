@@ -28,6 +28,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/fleet/overview"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/backenddeploys"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/deploys"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/pipeline"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/requests"
@@ -157,6 +158,7 @@ func (s *Service) openDeploys(ctx context.Context) (err error) {
 		Traffic:  s.API.ReadTraffic,
 		Spread:   p.SpreadOf,
 		Names:    p.BackendNames.Directory,
+		Holders:  p.BackendNames.Holders,
 		Services: p.Senders.Directory,
 		Leads:    leads,
 		Log:      s.o.Status.Log,
@@ -318,4 +320,9 @@ func (s *Service) addFeatures() {
 	)
 	s.o.Metrics.RegisterMetricsWriter(s.Status.WriteGauges)
 	s.o.Metrics.RegisterMetricsWriter(s.names.write)
+}
+
+// BackendFollowers returns the stores whose objects name backends.
+func (s *Service) BackendFollowers() []backendnames.Follower {
+	return []backendnames.Follower{s.Silences, s.marks}
 }

@@ -33,6 +33,8 @@ type stockGateway struct {
 	host string
 	// version is that of its next process, or "". So is environment.
 	version, environment string
+	// namespace and instance are left out if they are empty.
+	namespace, instance string
 	// hasBothConventions makes it report each request under the new name too.
 	hasBothConventions bool
 
@@ -59,6 +61,12 @@ func (g *stockGateway) start() {
 	}
 	if g.environment != "" {
 		attrs = append(attrs, attribute.String("deployment.environment.name", g.environment))
+	}
+	if g.namespace != "" {
+		attrs = append(attrs, attribute.String("service.namespace", g.namespace))
+	}
+	if g.instance != "" {
+		attrs = append(attrs, attribute.String("service.instance.id", g.instance))
 	}
 	g.provider = sdk.NewMeterProvider(
 		sdk.WithResource(resource.NewSchemaless(attrs...)),

@@ -2,6 +2,7 @@ package truth
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -37,6 +38,8 @@ type tracedWorld struct {
 	broken   map[string]bool
 	// failed counts the failed calls in the same way.
 	failed map[string]uint64
+	// namespace is that of all programs, or "".
+	namespace string
 }
 
 var (
@@ -50,11 +53,7 @@ func newTracedWorld(t *testing.T) *tracedWorld {
 		t: t, manager: newManager(t, false), rng: rand.New(rand.NewPCG(1, 1)),
 		gateways: map[string]*stockGateway{}, versions: map[string][]string{}, broken: map[string]bool{}, failed: map[string]uint64{},
 	}
-	w.manager.openMore = func(context.Context) {
-		p := w.manager.pipeline
-		traces := requests.Scanner{Store: p.Traces.Reader(), Declarations: p.Senders.Groups}
-		w.manager.api.Add((&backendnames.Learner{Names: p.BackendNames, Traces: traces, Activity: p.Activity, Log: w.manager.log}).Feature())
-	}
+	w.manager.learnNames()
 	w.manager.start()
 	for i, environment := range tracedEnvironments {
 		peer := netip.AddrFrom4([4]byte{192, 0, 2, byte(1 + i)})
@@ -67,6 +66,26 @@ func newTracedWorld(t *testing.T) *tracedWorld {
 		}
 	}
 	return w
+}
+
+// learnNames lets the manager find the names of backends in its traces, from its next start on.
+func (m *manager) learnNames() {
+	m.openMore = func(context.Context) {
+		p := m.pipeline
+		m.api.Add((&backendnames.Learner{Names: p.BackendNames, Traces: m.scanner(), Activity: p.Activity, Log: m.log}).Feature())
+	}
+}
+
+func (m *manager) scanner() requests.Scanner {
+	return requests.Scanner{Store: m.pipeline.Traces.Reader(), Declarations: m.pipeline.Senders.Groups}
+}
+
+func (m *manager) postSpans(spans ptrace.Traces, from netip.Addr) {
+	body, err := new(ptrace.ProtoMarshaler).MarshalTraces(spans)
+	check(m.t, err)
+	req := httptest.NewRequestWithContext(m.t.Context(), http.MethodPost, "/v1/traces", bytes.NewReader(body))
+	req.Header.Set("Content-Type", "application/x-protobuf")
+	m.serve(m.otlpPort(binnacle.Origin{Peer: from}, nil), req)
 }
 
 func (w *tracedWorld) stop() {
@@ -86,11 +105,7 @@ func (w *tracedWorld) serve(length time.Duration) {
 				w.request(spans, environment, program)
 			}
 		}
-		body, err := new(ptrace.ProtoMarshaler).MarshalTraces(spans)
-		check(w.t, err)
-		req := httptest.NewRequestWithContext(w.t.Context(), http.MethodPost, "/v1/traces", bytes.NewReader(body))
-		req.Header.Set("Content-Type", "application/x-protobuf")
-		w.manager.serve(w.manager.otlpPort(binnacle.Origin{}, nil), req)
+		w.manager.postSpans(spans, netip.Addr{})
 	}
 }
 
@@ -103,14 +118,34 @@ func (w *tracedWorld) request(spans ptrace.Traces, environment, program string) 
 		got = unavailable
 		w.failed[place]++
 	}
+	port := 9000 + 100*slices.Index(tracedEnvironments, environment) + slices.Index(tracedPrograms, program)
+	backend := map[string]any{"service.name": program, "service.version": pick(w.rng, w.versions[place]...)}
+	if w.namespace != "" {
+		backend["service.namespace"] = w.namespace
+	}
+	w.gateways[environment].serveTraced(spans, w.rng, tracedCall{"/" + program, host, port, backend, got.status, got.call})
+}
+
+// A tracedCall is a request with its one call.
+type tracedCall struct {
+	route string
+	host  binnacle.BackendID
+	port  int
+	// backend is the resource that answers, or nil if that sends no spans.
+	backend            map[string]any
+	status, callStatus int
+}
+
+// serveTraced measures a request, and adds its spans.
+func (g *stockGateway) serveTraced(spans ptrace.Traces, rng *rand.Rand, c tracedCall) {
 	e := entry{took: 15 * ms}
-	e.Method, e.Route, e.Status = http.MethodGet, "/"+program, got.status
-	w.gateways[environment].measure(e)
-	e.Backend, e.Status = host, got.call
-	w.gateways[environment].measure(e)
+	e.Method, e.Route, e.Status = http.MethodGet, c.route, c.status
+	g.measure(e)
+	e.Backend, e.Status = c.host, c.callStatus
+	g.measure(e)
 
 	var trace pcommon.TraceID
-	binary.BigEndian.PutUint64(trace[8:], w.rng.Uint64())
+	binary.BigEndian.PutUint64(trace[8:], rng.Uint64())
 	add := func(scope ptrace.ScopeSpans, id byte, kind ptrace.SpanKind, status int, attrs map[string]any) {
 		s := scope.Spans().AppendEmpty()
 		s.SetName(e.Route)
@@ -120,23 +155,27 @@ func (w *tracedWorld) request(spans ptrace.Traces, environment, program string) 
 		s.SetKind(kind)
 		s.SetStartTimestamp(pcommon.NewTimestampFromTime(time.Now().Add(-e.took)))
 		s.SetEndTimestamp(pcommon.NewTimestampFromTime(time.Now()))
-		check(w.t, s.Attributes().FromRaw(attrs))
+		check(g.t, s.Attributes().FromRaw(attrs))
 		s.Attributes().PutStr("http.request.method", e.Method)
 		s.Attributes().PutInt("http.response.status_code", int64(status))
 	}
 	scopeOf := func(name string, resource map[string]any) ptrace.ScopeSpans {
 		res := spans.ResourceSpans().AppendEmpty()
-		check(w.t, res.Resource().Attributes().FromRaw(resource))
+		check(g.t, res.Resource().Attributes().FromRaw(resource))
+		res.Resource().Attributes().RemoveIf(func(_ string, v pcommon.Value) bool { return v.Str() == "" })
 		scope := res.ScopeSpans().AppendEmpty()
 		scope.Scope().SetName(name)
 		return scope
 	}
-	port := 9000 + 100*slices.Index(tracedEnvironments, environment) + slices.Index(tracedPrograms, program)
-	gateway := scopeOf(stockmetrics.Scope, map[string]any{"service.name": stockService, "deployment.environment.name": environment})
-	add(gateway, 2, ptrace.SpanKindClient, got.call, map[string]any{"server.address": fmt.Sprint(host, ":", port), "krakend.endpoint.route": e.Route})
-	add(gateway, 1, ptrace.SpanKindServer, got.status, map[string]any{"http.route": e.Route})
-	backend := scopeOf("http", map[string]any{"service.name": program, "service.version": pick(w.rng, w.versions[place]...)})
-	add(backend, 3, ptrace.SpanKindServer, got.call, nil)
+	gateway := scopeOf(stockmetrics.Scope, map[string]any{
+		"service.name": cmp.Or(g.service, stockService), "service.namespace": g.namespace, "service.instance.id": g.instance,
+		"service.version": g.version, "deployment.environment.name": g.environment,
+	})
+	add(gateway, 2, ptrace.SpanKindClient, c.callStatus, map[string]any{"server.address": fmt.Sprint(c.host, ":", c.port), "krakend.endpoint.route": e.Route})
+	add(gateway, 1, ptrace.SpanKindServer, c.status, map[string]any{"http.route": e.Route})
+	if c.backend != nil {
+		add(scopeOf("http", c.backend), 3, ptrace.SpanKindServer, c.callStatus, nil)
+	}
 }
 
 // deploys returns those of backends, the oldest first.

@@ -33,6 +33,7 @@ const givenHosts = (n: BackendName | undefined): string[] =>
 function describe(h: NamedHost): string {
   const notes = [
     h.source === "traces" && "from traces",
+    h.only_in && `only in ${h.only_in.join(", ")}`,
     h.traced_name && `traces call it ${h.traced_name}`,
     h.shared && `counted with the other ports of ${h.counted_as}`,
   ].filter(Boolean);
@@ -88,7 +89,9 @@ export function BackendNames({ store, selected }: { store: Store; selected: Valu
 
 function outcome({ body }: Doing): string {
   const saved = body as Partial<BackendName> | undefined;
-  return saved?.name ? [`Saved the name ${saved.name}.`, ...(saved.warnings ?? [])].join(" ") : "Removed the name.";
+  if (!saved?.name) return "Removed the name.";
+  const moved = saved.moved ? [`Moved to it: ${saved.moved.join(", ")}.`] : [];
+  return [`Saved the name ${saved.name}.`, ...moved, ...(saved.warnings ?? [])].join(" ");
 }
 
 function Changes({ store, all, n }: { store: Store; all: BackendName[]; n: BackendName }) {
@@ -107,7 +110,7 @@ function Changes({ store, all, n }: { store: Store; all: BackendName[]; n: Backe
           action={{ ...change("DELETE", n.name), version: n.version, lookup: isGone }}
           label="Remove"
           title={`Remove the name ${n.name}?`}
-          effect="Its hosts get their names from traces, if any. Filters and silences with this name no longer cover them."
+          effect="If traces give its hosts one name, its silences and marks move to that. Otherwise they cover nothing."
           testid="unname"
         />
       )}

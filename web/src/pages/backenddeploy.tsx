@@ -18,6 +18,12 @@ import { searchFrom } from "../terms";
 /** The manager compares up to so many seconds on each side. */
 const COMPARED_FOR = 600;
 
+const TRACES: Record<string, string> = {
+  seen: "have shown this version",
+  awaited: "have not shown this version yet",
+  missing: "have not shown this version, and another has gone on serving",
+};
+
 interface Row extends BackendDeploySide {
   name: string;
 }
@@ -91,6 +97,7 @@ export function BackendDeployReport({
             <Time at={parseTime(of.started)} now={now} exact />
           </Fact>
           <Fact name="Source">{of.recorded_by ? <bdi>recorded by {of.recorded_by}</bdi> : "its traces"}</Fact>
+          {of.traces && <Fact name="Traces">{TRACES[of.traces]}</Fact>}
           {isWebLink(link) && (
             <Fact name="Link">
               <a href={link} target="_blank" rel="noopener noreferrer">

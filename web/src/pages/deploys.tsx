@@ -12,7 +12,7 @@ import { RolloutMark } from "../components/steps";
 import { NamePicker, useScope } from "../components/names";
 import { Table } from "../components/table";
 import { WindowPicker } from "../components/window";
-import { changeOf, deployHref, deploysPath, MAX_DEPLOYS } from "../deploys";
+import { changeOf, deployHref, deploysPath, MAX_DEPLOYS, stateOfBackend } from "../deploys";
 import { NONE, plural } from "../format";
 import { rolloutsPath, scoped } from "../resources";
 import { revisionName } from "../rollouts";
@@ -40,7 +40,7 @@ function rowOfDeploy(d: Deploy): Row {
     started: Date.parse(d.started),
     of: d.display_name ?? d.service,
     change: changeOf(d),
-    state: d.of_backend ? "not judged" : (d.result ?? "pending"),
+    state: d.of_backend ? stateOfBackend(d.of_backend) : (d.result ?? "pending"),
     verdict: <DeployVerdict d={d} />,
     reason: (d.of_backend?.traffic?.text ?? d.reason ?? "") + followUp + notices + aftermath,
   };

@@ -10,8 +10,8 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/binnacle-project/binnacle/internal/counts/conventions"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/internal/counts/identity"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 )
 
@@ -84,9 +84,9 @@ func findWithoutEnvironment(ctx context.Context, store Store, q Query) (Answer, 
 // namesEnvironment reports whether a service in a trace does, or any for "".
 func namesEnvironment(td ptrace.Traces, service string) bool {
 	for _, rs := range td.ResourceSpans().All() {
-		attrs := rs.Resource().Attributes()
-		isMeant := service == "" || conventions.Attribute{"service.name"}.Text(attrs) == service
-		if isMeant && conventions.Attribute(dialect.EnvironmentAttributes).Text(attrs) != "" {
+		of := identity.Of(rs.Resource().Attributes())
+		isMeant := service == "" || service == of.Name || service == of.Qualified()
+		if isMeant && of.Environment != "" {
 			return true
 		}
 	}

@@ -83,7 +83,7 @@ func newAPI(o Options) *api {
 	p := newQuerySlots(o.Queries)
 	o.Metrics.GetOrCreateGauge("binnacle_traces_query_requests_running", func() float64 { return float64(len(p.running)) })
 	o.Metrics.GetOrCreateGauge("binnacle_traces_query_requests_waiting", func() float64 { return float64(max(len(p.all)-len(p.running), 0)) })
-	return &api{store: o.Store, now: o.Now, log: o.Log, slots: p, refused: o.Metrics.GetOrCreateCounter("binnacle_traces_query_requests_refused_total")}
+	return &api{store: qualifying{o.Store}, now: o.Now, log: o.Log, slots: p, refused: o.Metrics.GetOrCreateCounter("binnacle_traces_query_requests_refused_total")}
 }
 
 // apiCall handles a request and returns the value to send as JSON.

@@ -42,9 +42,12 @@ func (c callers) describe(d *api.BackendDeploy) {
 	}
 }
 
-// callersOf returns the groups that reach a service, or call one of its hosts.
-func (s *Service) callersOf(ctx context.Context, service string, hosts []binnacle.BackendID) (map[binnacle.Group]callers, error) {
-	found, err := s.callersAt(ctx, hosts)
+// hostsIn returns the hosts of a backend in a group.
+type hostsIn func(binnacle.Group) []binnacle.BackendID
+
+// callersOf returns the groups that reach a service, or call one of the hosts that it has there. all has those of any group.
+func (s *Service) callersOf(ctx context.Context, service string, all []binnacle.BackendID, own hostsIn) (map[binnacle.Group]callers, error) {
+	found, err := s.callersAt(ctx, all, own)
 	if err != nil {
 		return nil, fmt.Errorf("find the endpoints that call %s: %w", service, err)
 	}
@@ -60,8 +63,8 @@ func (s *Service) callersOf(ctx context.Context, service string, hosts []binnacl
 	return found, nil
 }
 
-// callersAt returns the groups that call one of some hosts.
-func (s *Service) callersAt(ctx context.Context, hosts []binnacle.BackendID) (map[binnacle.Group]callers, error) {
+// callersAt is callersOf by the counts alone.
+func (s *Service) callersAt(ctx context.Context, all []binnacle.BackendID, own hostsIn) (map[binnacle.Group]callers, error) {
 	found := map[binnacle.Group]callers{}
 	add := func(g binnacle.Group, host binnacle.BackendID, route string) {
 		c := found[g]
@@ -72,7 +75,7 @@ func (s *Service) callersAt(ctx context.Context, hosts []binnacle.BackendID) (ma
 		found[g] = c
 	}
 	since := time.Now().Add(-calledWithin)
-	counted, err := s.countedAs(ctx, hosts, since)
+	counted, err := s.countedAs(ctx, all, since)
 	if err != nil || len(counted) == 0 {
 		return found, err
 	}
@@ -80,9 +83,9 @@ func (s *Service) callersAt(ctx context.Context, hosts []binnacle.BackendID) (ma
 	if err != nil {
 		return nil, err
 	}
-	names := s.o.Names()
 	for _, row := range calls.Rows {
-		isMerged := s.hasOtherPorts(row.Backend, hosts)
+		names, hosts := s.o.Names().Of(row.Group), own(row.Group)
+		isMerged := hasOtherPorts(names, row.Backend, hosts)
 		for _, host := range hosts {
 			switch {
 			case !backendnames.Overlap(host, row.Backend):
@@ -112,9 +115,9 @@ func (s *Service) countedAs(ctx context.Context, hosts []binnacle.BackendID, sin
 
 // hasOtherPorts reports whether the counts of a backend also have the calls to addresses other than some. A stock
 // KrakenD counts all ports of a host as one, so only its spans tell their endpoints apart.
-func (s *Service) hasOtherPorts(counted binnacle.BackendID, hosts []binnacle.BackendID) bool {
+func hasOtherPorts(names *backendnames.Directory, counted binnacle.BackendID, hosts []binnacle.BackendID) bool {
 	isOther := func(address binnacle.BackendID) bool { return !slices.Contains(hosts, address) }
-	return isOther(counted) && slices.ContainsFunc(s.o.Names().Ports(counted), isOther)
+	return isOther(counted) && slices.ContainsFunc(names.Ports(counted), isOther)
 }
 
 func ofBackends(backends []binnacle.BackendID) (f api.Filters) {

@@ -5,17 +5,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/auth/redact"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/counts/identity"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/report/words"
@@ -23,6 +25,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/origin"
 )
 
 const (
@@ -33,16 +36,35 @@ const (
 	maxAge, clockSkew = 24 * time.Hour, time.Minute
 )
 
-// Feature declares the route and the loop.
+var target = feature.Target{
+	Kind: "backend deploy", Wildcard: "id", Description: "The id of a recorded deploy.",
+	Name: func(_ context.Context, id string) string { return words.Clip(binnacle.Line(id), maxVersionBytes) },
+}
+
+// Feature declares the routes and the loop.
 func (s *Service) Feature() feature.Feature {
 	return feature.Feature{Name: "backend deploys", Run: s.run, Routes: []feature.Route{{
 		Pattern: "POST /v1/backend-deploys", Role: access.Operator, Right: access.RightDeploysRecord, Scope: feature.WholeCluster,
 		ID: "recordBackendDeploy", Tag: "events", Summary: "Record the deploy of a backend", Command: "deploys record BACKEND VERSION",
 		Details: "A call that is repeated within ten minutes adds no deploy, and neither does one for a version that traces have " +
-			"just shown. GET /v1/deploys lists the result with backends=true.",
+			"just shown. Only an operator can replace the link of another's record. GET /v1/deploys lists the result with backends=true.",
 		Errors:  []int{http.StatusConflict},
 		Handler: feature.CreatedWith(s.recordDeploy),
+	}, {
+		Pattern: "DELETE /v1/backend-deploys/{id}", Role: access.Operator, Scope: feature.WholeCluster, Target: target,
+		ID: "removeBackendDeploy", Tag: "events", Summary: "Remove the record of a backend's deploy", Command: "deploys unrecord ID",
+		Details: "A deploy that traces have shown stays, without its link. The event of the record stays in the log.",
+		Errors:  []int{http.StatusConflict},
+		Handler: feature.Done(s.removeDeploy),
 	}}}
+}
+
+func (s *Service) removeDeploy(r *http.Request) error {
+	id, err := strconv.ParseUint(r.PathValue("id"), 10, 64)
+	if err != nil {
+		return httpkit.Fail(http.StatusNotFound, "there is no deploy %.40q: `binnacle deploys --backends` lists their ids", r.PathValue("id"))
+	}
+	return s.Remove(r.Context(), id)
 }
 
 func (s *Service) recordDeploy(r *http.Request, body feature.Body[api.NewBackendDeploy]) (api.RecordedDeploys, error) {
@@ -56,12 +78,17 @@ func (s *Service) recordDeploy(r *http.Request, body feature.Body[api.NewBackend
 // Record stores a deploy that somebody reports, once for each group that calls its backend. Its errors have statuses.
 // The answer has no more than the report, because its caller may have no right to read.
 func (s *Service) Record(ctx context.Context, request api.NewBackendDeploy, by string) (answer api.RecordedDeploys, _ error) {
+	backend, isValid := s.parseBackend(strings.TrimSpace(request.Backend))
+	if !isValid { // A URL can have a password, so the error does not quote it.
+		return answer, httpkit.Fail(http.StatusBadRequest, "backend: want its name, HOST or HOST:PORT, as `binnacle backends` lists them")
+	}
 	report, err := checked(request, time.Now().UTC())
 	if err != nil {
 		return answer, err
 	}
+	report.Backend = backend
 	report.RecordedBy = by
-	found, err := s.resolve(ctx, &report)
+	found, err := s.resolve(ctx, backend)
 	if err != nil {
 		return answer, err
 	}
@@ -76,14 +103,22 @@ func (s *Service) Record(ctx context.Context, request api.NewBackendDeploy, by s
 	}
 	var changed []string
 	for _, g := range groups {
+		report.Backend = s.nameIn(g, backend)
 		d := report
 		d.Group = g
 		found[g].describe(&d)
-		hasChanged, err := s.add(ctx, &d)
+		d.Traces, _ = s.tracedState(d)
+		if d.Traces == api.TracesSeen { // It becomes that in the next round. Until then it counts for its caller's bounds.
+			d.Traces = api.TracesAwaited
+		}
+		hasChanged, err := s.add(ctx, &d, feature.Caller(ctx).May(access.Operator, ""))
 		if errors.Is(err, errTooMany) {
 			return answer, httpkit.Fail(http.StatusTooManyRequests, "%s has had %d deploys within an hour, which is the limit", d.Backend, maxPerHour)
 		} else if err != nil {
 			return answer, err
+		}
+		if report.Link != "" && d.Link != report.Link {
+			answer.Warnings = append(answer.Warnings, fmt.Sprintf("Deploy %d is another's record, so its link stays.", d.ID))
 		}
 		if hasChanged {
 			changed = append(changed, directory.NameOf(g))
@@ -101,16 +136,25 @@ func (s *Service) Record(ctx context.Context, request api.NewBackendDeploy, by s
 	return answer, nil
 }
 
-// checked returns the deploy of a request, without its group.
+// parseBackend also takes a qualified name, and a service.name that has become another, such as @acme/orders.
+func (s *Service) parseBackend(typed string) (_ string, isValid bool) {
+	isKnown := func(name string) bool { return len(s.o.Names().HostsOf(name)) > 0 || len(s.tracedEndpoints(name)) > 0 }
+	if isKnown(typed) {
+		return typed, true
+	}
+	if backend, isValid := backendnames.ParseBackend(typed); isValid {
+		return string(backend), true
+	}
+	name := origin.BackendOf(identity.Service{Name: typed}, "").Name
+	return name, isKnown(name)
+}
+
+// checked returns the deploy of a request, without its backend and its group.
 func checked(request api.NewBackendDeploy, now time.Time) (api.BackendDeploy, error) {
 	d := api.BackendDeploy{Version: strings.TrimSpace(request.Version), Link: strings.TrimSpace(request.Link), Detected: now}
 	d.Started = timerange.Earlier(cmp.Or(request.Started, now).UTC(), now)
-	backend, isValid := backendnames.ParseBackend(strings.TrimSpace(request.Backend))
-	d.Backend = string(backend)
 	var problem string
 	switch {
-	case !isValid: // A URL can have a password, so the error does not quote it.
-		problem = "backend: want its name, HOST or HOST:PORT, as `binnacle backends` lists them"
 	case d.Version == "" || len(d.Version) > maxVersionBytes || binnacle.Line(d.Version) != d.Version:
 		problem = fmt.Sprintf("version: want one line of 1 to %d bytes, such as 1.4.2 or a commit", maxVersionBytes)
 	case d.Link != "" && !isLink(d.Link):
@@ -118,6 +162,7 @@ func checked(request api.NewBackendDeploy, now time.Time) (api.BackendDeploy, er
 	case now.Sub(d.Started) > maxAge || request.Started.After(now.Add(clockSkew)):
 		problem = "started: want a time within the last day"
 	default:
+		d.Link = redact.URL(d.Link)
 		return d, nil
 	}
 	return d, httpkit.Fail(http.StatusBadRequest, "%s", problem)
@@ -129,22 +174,41 @@ func isLink(text string) bool {
 	return err == nil && isPlain && (u.Scheme == "http" || u.Scheme == "https") && u.Hostname() != "" && u.User == nil
 }
 
-// resolve returns the groups that call the backend of a report. If that is a host with a name, it sets the name.
-func (s *Service) resolve(ctx context.Context, report *api.BackendDeploy) (map[binnacle.Group]callers, error) {
+// nameIn returns the name that a typed backend has in a group, or else that backend.
+func (s *Service) nameIn(g binnacle.Group, typed string) string {
+	names := s.o.Names().Of(g)
+	if names.IsName(typed) {
+		return typed
+	}
+	return cmp.Or(names.NameOf(binnacle.BackendID(typed)), typed)
+}
+
+// resolve returns the groups that call a typed backend. A host stands for all hosts of the name that it has there.
+func (s *Service) resolve(ctx context.Context, typed string) (map[binnacle.Group]callers, error) {
+	asHost := []binnacle.BackendID{binnacle.BackendID(typed)}
 	names := s.o.Names()
-	if names.IsName(report.Backend) {
-		return s.callersOf(ctx, report.Backend, names.HostsOf(report.Backend))
+	found, err := s.callersOf(ctx, typed, slices.Concat(asHost, names.HostsOf(typed)), func(g binnacle.Group) []binnacle.BackendID {
+		if names.Of(g).IsName(typed) {
+			return names.Of(g).HostsOf(typed)
+		}
+		return asHost
+	})
+	if err != nil {
+		return nil, err
 	}
-	host := binnacle.BackendID(report.Backend)
-	ofHost, err := s.callersOf(ctx, report.Backend, []binnacle.BackendID{host})
-	if err != nil || names.NameOf(host) == "" {
-		return ofHost, err
+	for g := range found {
+		name := s.nameIn(g, typed)
+		if name == typed {
+			continue
+		}
+		hosts := names.Of(g).HostsOf(name)
+		ofName, err := s.callersOf(ctx, name, hosts, func(binnacle.Group) []binnacle.BackendID { return hosts })
+		if err != nil {
+			return nil, err
+		}
+		found[g] = ofName[g]
 	}
-	report.Backend = names.NameOf(host)
-	ofName, err := s.callersOf(ctx, report.Backend, names.HostsOf(report.Backend))
-	// Another environment has the same name at other hosts.
-	maps.DeleteFunc(ofName, func(g binnacle.Group, _ callers) bool { return ofHost[g].hosts == nil })
-	return ofName, err
+	return found, nil
 }
 
 // choose returns the groups for which a deploy is recorded: the selected ones that call its backend, or all selected

@@ -20,6 +20,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/holders"
 )
 
 const (
@@ -30,8 +31,9 @@ const (
 	roundTimeout = 30 * time.Second
 	// maxBackends bounds the services whose versions are followed, each counted once for each group.
 	maxBackends = 2000
-	// A manager keeps up to maxUnstored deploys that it has seen for unstoredFor, in case the leader has not.
-	maxUnstored, unstoredFor = 200, time.Hour
+	// A manager keeps the deploys that it has seen for unstoredFor, in case the leader has not. Those are at most
+	// maxPerHour of each backend.
+	unstoredFor = time.Hour
 )
 
 // Options configure a Service. All are required.
@@ -44,6 +46,7 @@ type Options struct {
 	// Spread returns how far from its time the counts of a group can place a request.
 	Spread   func(binnacle.Group) time.Duration
 	Names    func() *backendnames.Directory
+	Holders  *holders.Book
 	Services func() services.Directory
 	// Leads reports whether this manager leads, and has the telemetry of its group.
 	Leads func() bool
@@ -62,8 +65,9 @@ type Service struct {
 	mu       sync.Mutex // guards backends
 	backends map[key]*backend
 
-	// unstored has the deploys that traces have shown. Only run uses it.
-	unstored []*api.BackendDeploy
+	// Only run uses the rest. unstored has the deploys that traces have shown.
+	unstored    []*api.BackendDeploy
+	harmChecked time.Time
 }
 
 // Open reads the control state.
@@ -102,6 +106,9 @@ func (s *Service) round(ctx context.Context, now time.Time) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
+	if err := s.o.Holders.Store(ctx); err != nil {
+		return err
+	}
 	for len(s.unstored) > 0 {
 		if err := s.storeSeen(ctx, s.unstored[0]); err != nil {
 			return err
@@ -109,20 +116,35 @@ func (s *Service) round(ctx context.Context, now time.Time) error {
 		s.unstored = s.unstored[1:]
 	}
 	// The versions come after their deploys, so that a crash in between loses none.
-	return errors.Join(s.versions.Write(ctx, s.changedVersions()), s.storeTraffic(ctx, now))
+	return errors.Join(s.versions.Write(ctx, s.changedVersions()), s.reviewRecords(ctx, now), s.storeTraffic(ctx, now))
 }
 
 // follow notes the deploys that some sightings show.
 func (s *Service) follow(sightings []sighting, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	waiting := map[key]int{}
+	for _, d := range s.unstored {
+		waiting[key{d.Group, d.Backend}]++
+	}
 	for _, one := range sightings {
-		d := s.backendLocked(key{one.group, one.service}, now).see(one)
-		if d != nil && len(s.unstored) < maxUnstored {
+		of := key{one.group, s.nameLocked(one)}
+		d := s.backendLocked(of, now).see(one)
+		if d != nil && waiting[of] < maxPerHour {
+			waiting[of]++
+			d.Backend = of.Service
 			d.Detected = now
 			s.unstored = append(s.unstored, d)
 		}
 	}
+}
+
+// knownLocked returns a backend that is followed or stored, or nil.
+func (s *Service) knownLocked(of key) *backend {
+	if _, isStored := s.versions.All()[of.stored()]; isStored {
+		return s.backendLocked(of, time.Now().UTC())
+	}
+	return s.backends[of]
 }
 
 // backendLocked finds, restores or adds a backend. If there is no room, the one that was seen least lately makes some.
@@ -181,10 +203,12 @@ func (s *Service) tracedEndpoints(service string) map[binnacle.Group][]string {
 // storeSeen stores a deploy that traces have shown, under the name that the team has for its backend.
 func (s *Service) storeSeen(ctx context.Context, d *api.BackendDeploy) error {
 	if d.ID == 0 { // Otherwise an earlier try has got as far as its event.
-		names := s.o.Names()
-		service := d.Backend
-		hosts := slices.Concat(names.TracedHostsOf(service), names.HostsOf(service))
-		found, err := s.callersOf(ctx, service, hosts)
+		if before, after := s.neighbors(*d); isTooMany(*d, slices.Concat(before, after)) { // This spares the queries.
+			return nil
+		}
+		names := s.o.Names().Of(d.Group)
+		hosts := slices.Concat(names.TracedHostsOf(d.Backend), names.HostsOf(d.Backend))
+		found, err := s.callersOf(ctx, d.Backend, hosts, func(binnacle.Group) []binnacle.BackendID { return hosts })
 		if err != nil {
 			return err
 		}
@@ -193,7 +217,7 @@ func (s *Service) storeSeen(ctx context.Context, d *api.BackendDeploy) error {
 			d.Backend = names.NameOf(d.Hosts[0])
 		}
 	}
-	_, err := s.add(ctx, d)
+	_, err := s.add(ctx, d, false)
 	if errors.Is(err, errTooMany) {
 		return nil
 	}

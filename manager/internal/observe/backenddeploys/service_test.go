@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/identity"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/logs/events"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
@@ -21,6 +23,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/holders"
 )
 
 // start runs a Service whose two environments have had no traffic. Package truth tests it with the real counts.
@@ -30,8 +33,12 @@ func start(t *testing.T, store *state.Store, leads func() bool) *Service {
 	if err != nil {
 		t.Fatal(err)
 	}
+	book, err := holders.Open(t.Context(), store, "holders/", log)
+	if err != nil {
+		t.Fatal(err)
+	}
 	s, err := Open(t.Context(), Options{
-		Traces: new(Traces), State: store, Events: eventLog, Leads: leads, Log: log,
+		Traces: new(Traces), Holders: book, State: store, Events: eventLog, Leads: leads, Log: log,
 		Traffic: func(context.Context, api.TrafficQuery) (api.TrafficList, error) { return api.TrafficList{}, nil },
 		Spread:  func(binnacle.Group) time.Duration { return 0 },
 		Names:   func() *backendnames.Directory { return nil },
@@ -45,6 +52,7 @@ func start(t *testing.T, store *state.Store, leads func() bool) *Service {
 	go func() { _ = eventLog.Run(t.Context()) }()
 	go s.deploys.Run(t.Context())
 	go s.versions.Run(t.Context())
+	go book.Run(t.Context())
 	return s
 }
 
@@ -132,7 +140,7 @@ func TestTheNextLeaderStoresWhatItHasSeenOnce(t *testing.T) {
 		round := func(version string) {
 			testkit.Step(time.Second)
 			for _, m := range managers {
-				m.follow([]sighting{{process: process{service: "billing", version: version}, at: time.Now()}}, time.Now())
+				m.follow([]sighting{{process: process{service: identity.Service{Name: "billing"}, version: version}, at: time.Now()}}, time.Now())
 				if err := m.round(t.Context(), time.Now()); err != nil {
 					t.Fatal(err)
 				}
@@ -152,4 +160,103 @@ func TestTheNextLeaderStoresWhatItHasSeenOnce(t *testing.T) {
 			t.Errorf("got the events %v; want one", marks)
 		}
 	})
+}
+
+func TestATokenLeavesTheRecordsOfOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := start(t, statetest.Memory(t), always)
+		record := func(by, link string) api.RecordedDeploys {
+			answer, err := s.Record(t.Context(), api.NewBackendDeploy{Backend: "billing", Version: "1", Link: link, Environment: "staging"}, by)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return answer
+		}
+		record("admin", "https://ci.test/7?run=7&access_token=hidden")
+		answer := record("ci", "https://other.test")
+		const want = "https://ci.test/7?run=7&access_token=REDACTED"
+		if d := all(s)[0]; d.Link != want || d.RecordedBy != "admin" || !strings.Contains(fmt.Sprint(answer.Warnings), "another's record") {
+			t.Errorf("got %+v with the warnings %q; want the link %s of admin", d, answer.Warnings, want)
+		}
+	})
+}
+
+func TestOnlyItsOwnerMakesRoomForADeploy(t *testing.T) {
+	var kept []api.BackendDeploy
+	add := func(n int, d api.BackendDeploy) {
+		for i := range n {
+			one := d
+			one.ID = uint64(len(kept) + 1)
+			one.Backend += fmt.Sprint(i / (maxKeptOfOne / 2))
+			kept = append(kept, one)
+		}
+	}
+	add(1, api.BackendDeploy{Backend: "quiet"})
+	add(maxKept-2, api.BackendDeploy{Backend: "traced"})
+	add(1, api.BackendDeploy{Backend: "ran", RecordedBy: "ci", Traces: api.TracesSeen})
+	add(1, api.BackendDeploy{Backend: "theirs", RecordedBy: "admin"})
+	add(maxKept, api.BackendDeploy{Backend: "flood", RecordedBy: "ci"})
+	for by, want := range map[string]string{"": "traced0", "ci": "flood0", "admin": ""} {
+		got, found := displacedBy(api.BackendDeploy{Backend: "new", RecordedBy: by}, nil, kept)
+		if found != (want != "") || found && got.Backend != want {
+			t.Errorf("a deploy by %q: got room from %s (%t); want it from %q", by, got.Backend, found, want)
+		}
+	}
+}
+
+func TestANoisyBackendHidesNoDeploy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := start(t, statetest.Memory(t), always)
+		of := func(name, version string) sighting {
+			return sighting{process: process{service: identity.Service{Name: name}, version: version}, at: time.Now()}
+		}
+		for range 10 {
+			testkit.Step(time.Second)
+			s.follow([]sighting{of("search", "1"), of("orders", "1")}, time.Now())
+		}
+		var noise []sighting
+		for i := range 3000 {
+			noise = append(noise, of("search", fmt.Sprint("noise", i)))
+		}
+		s.follow(append(noise, of("orders", "2")), time.Now())
+		if err := s.round(t.Context(), time.Now()); err != nil {
+			t.Fatal(err)
+		}
+		if !slices.ContainsFunc(all(s), func(d api.BackendDeploy) bool { return d.Backend == "orders" }) {
+			t.Errorf("got %d deploys; want that of orders among them", len(all(s)))
+		}
+	})
+}
+
+func TestNamesakesAtOneEndpointPartIfBothGoOn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := start(t, statetest.Memory(t), always)
+		plain, qualified := identity.Service{Name: "api"}, identity.Service{Namespace: "catalog", Name: "api"}
+		serve := func(minutes int, running ...identity.Service) string {
+			for range minutes {
+				testkit.Step(time.Minute)
+				for _, one := range running {
+					s.follow([]sighting{{process: process{service: one}, endpoint: "GET /home", at: time.Now()}}, time.Now())
+				}
+			}
+			return s.o.Holders.NameOf("", plain) + " " + s.o.Holders.NameOf("", qualified)
+		}
+		serve(5, plain)
+		got := []string{serve(5, plain, qualified), serve(20, qualified), serve(20, plain), serve(20, plain, qualified)}
+		if want := []string{"api api", "api api", "api api", "api catalog/api"}; !slices.Equal(got, want) {
+			t.Errorf("in a deploy, after it, after its rollback, and side by side: got %q; want %q", got, want)
+		}
+	})
+}
+
+func TestIsSameVersion(t *testing.T) {
+	const commit = "4f9e2d1b6a0c83e57d2f4a19c6b0e8d3a7f51c24"
+	for pair, want := range map[[2]string]bool{
+		{"1.2", "1.2"}: true, {"4f9e2d1", commit}: true, {commit, "4F9E2D1B6A0C"}: true, {"4f9e2d1", "4f9e2d1b6a0c"}: true,
+		{"4f9e2d", commit}: false, {"4f9e2d2", commit}: false, {"1234567", "12345678"}: false, {"1.20.10", "1.20.100"}: false,
+	} {
+		if got := isSameVersion(pair[0], pair[1]); got != want {
+			t.Errorf("%q: got %t; want %t", pair, got, want)
+		}
+	}
 }

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"maps"
+	"net/http"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,22 +14,19 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/auth/redact"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/logs/events"
+	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 )
 
 const (
-	// maxKept bounds all deploys, and maxKeptOfOne those of one backend in one group. The oldest make room.
-	maxKept, maxKeptOfOne = 2000, 200
-	// maxPerHour bounds the new deploys of one backend in one group, so that a loop displaces no others.
-	maxPerHour = 30
 	// Two reports of one version are one deploy if they are within sameWithin. If pipelines have made both, they must be
 	// within repeatedWithin, because a team can deploy a version again.
 	sameWithin, repeatedWithin = time.Hour, 10 * time.Minute
 )
-
-var errTooMany = errors.New("too many deploys")
 
 func storedKey(id uint64) string { return strconv.FormatUint(id, 10) }
 
@@ -73,6 +70,7 @@ func (s *Service) List(ctx context.Context, chooses func(api.BackendDeploy) bool
 }
 
 func listed(d api.BackendDeploy, displayName string) api.Deploy {
+	d.Link = redact.URL(d.Link) // Version 0.10 has stored it as it came.
 	return api.Deploy{
 		ID: d.ID, Group: d.Group, Service: d.Backend, Version: d.Version, PreviousVersion: d.PreviousVersion,
 		Started: d.Started, Detected: d.Detected, DisplayName: displayName, OfBackend: &d,
@@ -99,24 +97,24 @@ func (s *Service) isSameBackend(a, b api.BackendDeploy) bool {
 	return a.Backend == b.Backend || isHostOf(a, b) || isHostOf(b, a)
 }
 
+func isMissing(d api.BackendDeploy) bool { return d.Traces == api.TracesMissing }
+
 // add stores a deploy with its event, unless it is known. It sets d to what is stored, and reports whether that has changed.
-// If it fails after the event, d has its ID, and a further call adds no other.
-func (s *Service) add(ctx context.Context, d *api.BackendDeploy) (hasChanged bool, _ error) {
+// If it fails after the event, d has its ID, and a further call adds no other. mayReplace says that it may change
+// the link of another's record.
+func (s *Service) add(ctx context.Context, d *api.BackendDeploy, mayReplace bool) (hasChanged bool, _ error) {
 	s.writing.Lock()
 	defer s.writing.Unlock()
 	before, after := s.neighbors(*d)
-	for _, other := range slices.Concat(before[max(len(before)-1, 0):], after[:min(len(after), 1)]) {
-		if isSameDeploy(other, *d) {
-			return s.complete(ctx, other, d)
-		}
+	if same, isKnown := sameDeployAmong(*d, before, after); isKnown {
+		return s.complete(ctx, same, d, mayReplace)
 	}
 	others := slices.Concat(before, after)
-	isOlder := func(other api.BackendDeploy) bool { return d.Detected.Sub(other.Detected) >= time.Hour }
-	if len(slices.DeleteFunc(slices.Clone(others), isOlder)) >= maxPerHour {
+	if isTooMany(*d, others) {
 		return false, errTooMany
 	}
-	if d.RecordedBy != "" && len(before) > 0 {
-		d.PreviousVersion = before[len(before)-1].Version
+	if ran := slices.DeleteFunc(before, isUnseen); d.RecordedBy != "" && len(ran) > 0 {
+		d.PreviousVersion = ran[len(ran)-1].Version
 	}
 	if d.ID == 0 {
 		e, err := s.appendEvent(ctx, *d)
@@ -125,12 +123,33 @@ func (s *Service) add(ctx context.Context, d *api.BackendDeploy) (hasChanged boo
 		}
 		d.ID = e.ID
 	}
-	changes := s.roomFor(others)
-	changes[storedKey(d.ID)] = d
+	changes := map[string]*api.BackendDeploy{storedKey(d.ID): d}
+	if displaced, found := displacedBy(*d, others, s.Within(time.Time{}, time.Time{})); found {
+		changes[storedKey(displaced.ID)] = nil
+	}
 	if err := s.deploys.Write(ctx, changes); err != nil {
 		return false, fmt.Errorf("store the deploy of %s: %w", d.Backend, err)
 	}
 	return true, nil
+}
+
+func isUnseen(d api.BackendDeploy) bool { return d.Traces == api.TracesAwaited || isMissing(d) }
+
+// sameDeployAmong returns the neighbor that is another report of d. A version that has run in between parts the two.
+func sameDeployAmong(d api.BackendDeploy, before, after []api.BackendDeploy) (_ api.BackendDeploy, found bool) {
+	earlier := slices.Clone(before)
+	slices.Reverse(earlier)
+	for _, nearestFirst := range [][]api.BackendDeploy{earlier, after} {
+		for _, other := range nearestFirst {
+			if isSameDeploy(other, d) {
+				return other, true
+			}
+			if !isUnseen(other) {
+				break
+			}
+		}
+	}
+	return d, false
 }
 
 func isSameDeploy(a, b api.BackendDeploy) bool {
@@ -138,33 +157,65 @@ func isSameDeploy(a, b api.BackendDeploy) bool {
 	if a.RecordedBy != "" && b.RecordedBy != "" {
 		within = repeatedWithin
 	}
-	return a.Version == b.Version && a.Started.Sub(b.Started).Abs() <= within
+	return isSameVersion(a.Version, b.Version) && a.Started.Sub(b.Started).Abs() <= within
 }
 
 // complete adds to a stored deploy what a further report of it knows.
-func (s *Service) complete(ctx context.Context, stored api.BackendDeploy, report *api.BackendDeploy) (hasChanged bool, _ error) {
+func (s *Service) complete(ctx context.Context, stored api.BackendDeploy, report *api.BackendDeploy, mayReplace bool) (hasChanged bool, _ error) {
 	d := stored
 	d.RecordedBy = cmp.Or(d.RecordedBy, report.RecordedBy)
-	d.Link = cmp.Or(report.Link, d.Link)
+	if report.Link != "" && (mayReplace || d.RecordedBy == report.RecordedBy) {
+		d.Link = report.Link
+		d.RecordedBy = report.RecordedBy
+	}
 	d.PreviousVersion = cmp.Or(d.PreviousVersion, report.PreviousVersion)
+	isTraced := report.RecordedBy == ""
+	if isTraced && d.Traces != api.TracesSeen { // They know better what has run.
+		d.PreviousVersion = cmp.Or(report.PreviousVersion, d.PreviousVersion)
+	}
+	if isTraced && isMissing(d) { // It has begun late.
+		d.Started, d.Earliest, d.Traffic = report.Started, report.Earliest, nil
+	}
+	if d.RecordedBy != "" && (isTraced || stored.RecordedBy == "") {
+		d.Traces = api.TracesSeen
+	}
 	*report = d
-	if d.RecordedBy == stored.RecordedBy && d.Link == stored.Link && d.PreviousVersion == stored.PreviousVersion {
+	if reflect.DeepEqual(d, stored) {
 		return false, nil
 	}
 	return true, s.deploys.Write(ctx, map[string]*api.BackendDeploy{storedKey(d.ID): &d})
 }
 
-// roomFor returns the deletions that make room for one more deploy of a backend, which has some others.
-func (s *Service) roomFor(others []api.BackendDeploy) map[string]*api.BackendDeploy {
-	oldest := others[:max(len(others)+1-maxKeptOfOne, 0)]
-	if all := s.deploys.All(); len(oldest) == 0 && len(all) >= maxKept {
-		oldest = slices.SortedFunc(maps.Values(all), byStart)[:len(all)+1-maxKept]
+// update changes a deploy, unless it is gone.
+func (s *Service) update(ctx context.Context, id uint64, change func(*api.BackendDeploy)) error {
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	d, isKept := s.deploys.All()[storedKey(id)]
+	if !isKept {
+		return nil
 	}
-	changes := map[string]*api.BackendDeploy{}
-	for _, d := range oldest {
-		changes[storedKey(d.ID)] = nil
+	change(&d)
+	return s.deploys.Write(ctx, map[string]*api.BackendDeploy{storedKey(id): &d})
+}
+
+// Remove removes a record. If traces have shown its deploy, that stays without the record. Its errors have statuses.
+func (s *Service) Remove(ctx context.Context, id uint64) error {
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	d, isKept := s.deploys.All()[storedKey(id)]
+	switch {
+	case !isKept:
+		return httpkit.Fail(http.StatusNotFound, "there is no deploy %d of a backend: `binnacle deploys --backends` lists them", id)
+	case d.RecordedBy == "":
+		return httpkit.Fail(http.StatusConflict, "deploy %d has no record: traces have shown that version %s of %s ran", id, d.Version, d.Backend)
 	}
-	return changes
+	feature.Changed(ctx, "record", "version "+d.Version+" of "+d.Backend+" by "+d.RecordedBy, "")
+	var rest *api.BackendDeploy
+	if d.Traces == api.TracesSeen {
+		d.RecordedBy, d.Link, d.Traces = "", "", ""
+		rest = &d
+	}
+	return s.deploys.Write(ctx, map[string]*api.BackendDeploy{storedKey(id): rest})
 }
 
 // appendEvent appends the event that marks a deploy. It has the time of the start, which is where charts show it.

@@ -14,6 +14,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/conventions"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/counts/identity"
 	"github.com/binnacle-project/binnacle/internal/counts/meaning"
 	"github.com/binnacle-project/binnacle/internal/counts/route"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
@@ -28,8 +29,9 @@ import (
 const (
 	// tableSize is the number of requests that are remembered. A later one can take the place of any.
 	tableSize = 1 << 14
-	// perExport bounds the spans that are taken from one export of a backend, and maxWaiting those of all.
-	perExport, maxWaiting = 32, 1 << 13
+	// perExport bounds the spans that are taken from one export of a backend. maxWaitingOfOne bounds those that wait
+	// of one backend, and maxWaiting those of all.
+	perExport, maxWaitingOfOne, maxWaiting = 32, 1 << 10, 1 << 13
 	// waitFor is how long a span of a backend waits for that of the gateway.
 	waitFor = 45 * time.Second
 	// maxPlaces bounds the endpoints that the requests share.
@@ -45,11 +47,14 @@ type Traces struct {
 	requests []request
 	places   map[place]*place
 	waiting  []visit
+	// waitingOf counts them by their services.
+	waitingOf map[identity.Service]int
 }
 
 // A place is an endpoint, as the spans of a group spell it.
 type place struct {
 	group         binnacle.Group
+	environment   string
 	method, route string
 }
 
@@ -74,7 +79,8 @@ type visit struct {
 }
 
 type process struct {
-	service, version string
+	service identity.Service
+	version string
 	// id is a hash of its resource. Processes that do not name themselves share it.
 	id uint64
 }
@@ -82,7 +88,9 @@ type process struct {
 // A sighting is a request that has reached a process.
 type sighting struct {
 	process
-	group binnacle.Group
+	// group and environment are those of the gateway.
+	group       binnacle.Group
+	environment string
 	// endpoint is empty if the gateway names none.
 	endpoint string
 	// at is by the gateway's clock, as the times of incidents are.
@@ -111,32 +119,33 @@ func (t *Traces) observeGateway(res *wire.ResourceSpans, g binnacle.Group) {
 	if t.requests == nil {
 		return
 	}
+	environment := meaning.Text(res.Attrs, dialect.EnvironmentAttributes...)
 	for _, scope := range res.Scopes {
 		for i := range scope.Spans {
 			if s := &scope.Spans[i]; s.Kind == int32(ptrace.SpanKindServer) {
-				r := request{spanOf(s), t.placeLocked(s, g), s.Parent != [8]byte{}}
+				r := request{spanOf(s), t.placeLocked(s, g, environment), s.Parent != [8]byte{}}
 				t.requests[r.trace%tableSize] = r
 			}
 		}
 	}
 }
 
-func (t *Traces) placeLocked(s *wire.Span, g binnacle.Group) *place {
-	p := place{g, meaning.Text(s.Attrs, conventions.Method...), meaning.Text(s.Attrs, conventions.Route...)}
+func (t *Traces) placeLocked(s *wire.Span, g binnacle.Group, environment string) *place {
+	p := place{g, environment, meaning.Text(s.Attrs, conventions.Method...), meaning.Text(s.Attrs, conventions.Route...)}
 	if known := t.places[p]; known != nil {
 		return known
 	}
 	if t.places == nil || len(t.places) >= maxPlaces {
 		t.places = map[place]*place{}
 	}
-	kept := &place{g, strings.Clone(p.method), strings.Clone(p.route)}
+	kept := &place{g, environment, strings.Clone(p.method), strings.Clone(p.route)}
 	t.places[*kept] = kept
 	return kept
 }
 
 func (t *Traces) observeBackend(res *wire.ResourceSpans) {
 	p := processOf(res.Attrs)
-	if p.service == "" || p.service == binnacle.ServiceManager {
+	if !p.service.IsNamed() || p.service.Name == binnacle.ServiceManager {
 		return
 	}
 	now := time.Now()
@@ -144,13 +153,15 @@ func (t *Traces) observeBackend(res *wire.ResourceSpans) {
 	defer t.mu.Unlock()
 	if t.requests == nil {
 		t.requests = make([]request, tableSize)
+		t.waitingOf = map[identity.Service]int{}
 	}
-	limit := min(len(t.waiting)+perExport, maxWaiting)
+	limit := min(len(t.waiting)+min(perExport, maxWaitingOfOne-t.waitingOf[p.service]), maxWaiting)
 	for _, scope := range res.Scopes {
 		for i := 0; i < len(scope.Spans) && len(t.waiting) < limit; i++ {
 			s := &scope.Spans[i]
 			if s.Kind == int32(ptrace.SpanKindServer) && s.Parent != [8]byte{} {
 				t.waiting = append(t.waiting, visit{spanOf(s), p, now})
+				t.waitingOf[p.service]++
 			}
 		}
 	}
@@ -166,31 +177,38 @@ func processOf(attrs wire.Attrs) *process {
 			h.WriteString(v.String())
 		}
 	}
-	service := origin.ServiceName(meaning.Text(attrs, "service.name"))
 	version := words.Clip(binnacle.Line(strings.TrimSpace(meaning.Text(attrs, "service.version"))), maxVersionBytes)
-	return &process{strings.Clone(service), strings.Clone(version), h.Sum64()}
+	return &process{origin.BackendOf(meaning.ServiceOf(attrs), ""), strings.Clone(version), h.Sum64()}
 }
 
 // take returns the sightings since its last call, the oldest first.
 func (t *Traces) take(now time.Time) (found []sighting) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	// Spans that no gateway has caused must leave room for the others.
-	patience := waitFor
-	if len(t.waiting) > maxWaiting/2 {
-		patience /= 4
-	}
+	isCrowded := len(t.waiting) > maxWaiting/2
 	t.waiting = slices.DeleteFunc(t.waiting, func(v visit) bool {
 		r := t.requests[v.trace%tableSize]
 		if r.place == nil || r.trace != v.trace {
+			patience := waitFor
+			if isCrowded || t.waitingOf[v.process.service] > maxWaitingOfOne/2 {
+				patience /= 4 // Spans that no gateway has caused must leave room for the others.
+			}
 			return now.Sub(v.arrived) > patience
 		}
 		if r.leadsTo(v.span) {
 			at := time.Unix(0, int64(min(r.start, uint64(now.UnixNano())))).UTC()
-			found = append(found, sighting{*v.process, r.place.group, r.place.endpoint(), at})
+			one := sighting{*v.process, r.place.group, r.place.environment, r.place.endpoint(), at}
+			if one.service.Environment == "" {
+				one.service = origin.BackendOf(one.service, one.environment)
+			}
+			found = append(found, one)
 		}
 		return true
 	})
+	clear(t.waitingOf)
+	for _, v := range t.waiting {
+		t.waitingOf[v.process.service]++
+	}
 	slices.SortStableFunc(found, func(a, b sighting) int { return a.at.Compare(b.at) })
 	return found
 }

@@ -47,14 +47,7 @@ func (s *Service) storeTraffic(ctx context.Context, now time.Time) error {
 		return err
 	}
 	traffic.Final = true
-	s.writing.Lock()
-	defer s.writing.Unlock()
-	d, isKept := s.deploys.All()[storedKey(oldest.ID)]
-	if !isKept {
-		return nil
-	}
-	d.Traffic = traffic
-	return s.deploys.Write(ctx, map[string]*api.BackendDeploy{storedKey(d.ID): &d})
+	return s.update(ctx, oldest.ID, func(d *api.BackendDeploy) { d.Traffic = traffic })
 }
 
 // readTraffic compares the times before and after a deploy. After an error, the result only tells of that.
@@ -71,6 +64,7 @@ func (s *Service) compare(ctx context.Context, d api.BackendDeploy, now time.Tim
 	from, to := s.around(d)
 	since, until := from.Add(-comparedFor), to.Add(comparedFor)
 	before, after := s.neighbors(d)
+	before, after = slices.DeleteFunc(before, isMissing), slices.DeleteFunc(after, isMissing)
 	if len(before) > 0 {
 		_, previous := s.around(before[len(before)-1])
 		since = timerange.Later(since, previous)
@@ -126,7 +120,8 @@ func (s *Service) around(d api.BackendDeploy) (since, until time.Time) {
 // known. doubt is empty, or a sentence after a space.
 func (s *Service) queryOf(ctx context.Context, d api.BackendDeploy, since time.Time) (q *api.TrafficQuery, doubt string, _ error) {
 	// A deploy can bring new addresses.
-	hosts := slices.Concat(d.Hosts, s.o.Names().HostsOf(d.Backend))
+	names := s.o.Names().Of(d.Group)
+	hosts := slices.Concat(d.Hosts, names.HostsOf(d.Backend))
 	counted, err := s.countedAs(ctx, hosts, since)
 	if err != nil || len(counted)+len(d.Endpoints) == 0 {
 		return nil, "", err
@@ -135,7 +130,7 @@ func (s *Service) queryOf(ctx context.Context, d api.BackendDeploy, since time.T
 	for _, b := range counted {
 		q.Filters = q.Filters.With(filter.Backend, string(b))
 	}
-	merged := slices.IndexFunc(counted, func(b binnacle.BackendID) bool { return s.hasOtherPorts(b, hosts) })
+	merged := slices.IndexFunc(counted, func(b binnacle.BackendID) bool { return hasOtherPorts(names, b, hosts) })
 	switch {
 	case merged >= 0 && len(d.Endpoints) == 0:
 		return nil, "", nil

@@ -60,6 +60,8 @@ type backend struct {
 	// isRestored says that its versions are those of the control state.
 	isRestored bool
 	endpoints  map[string]bool
+	// overlap follows the two identities of a backend that has changed its own; see namesakes.go.
+	overlap overlap
 }
 
 type version struct {
@@ -75,7 +77,7 @@ func newBackend() *backend {
 	return &backend{versions: map[string]*version{}, endpoints: map[string]bool{}}
 }
 
-// see takes a sighting, and returns the deploy that it shows, or nil.
+// see takes a sighting, and returns the deploy that it shows, without its backend, or nil.
 func (b *backend) see(s sighting) (found *api.BackendDeploy) {
 	if s.at.Before(b.last.Add(-lateAfter)) {
 		return nil
@@ -84,7 +86,7 @@ func (b *backend) see(s sighting) (found *api.BackendDeploy) {
 	isDeploy := s.version != "" && b.isSettled(s.at) && (v == nil || b.hasStopped(s.version, s.at, v.isNewProcess(s.id)))
 	if isDeploy {
 		found = &api.BackendDeploy{
-			Group: s.group, Backend: s.service, Version: s.version, PreviousVersion: b.previous(s.version),
+			Group: s.group, Version: s.version, PreviousVersion: b.previous(s.version),
 			Started: s.at, Earliest: s.at.Add(-b.blindFor()),
 		}
 	}

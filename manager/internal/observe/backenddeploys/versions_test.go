@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/counts/identity"
 )
 
 // A phase is a time in which some processes share the requests equally. A process is written as its version, and
@@ -26,7 +28,7 @@ func deploysIn(b *backend, seed uint64, at time.Time, phases []phase) (found []s
 			at = at.Add(gap)
 			name := p.processes[rng.IntN(len(p.processes))]
 			last := len(name) - 1
-			if d := b.see(sighting{process: process{"billing", name[:last], uint64(name[last])}, at: at}); d != nil {
+			if d := b.see(sighting{process: process{identity.Service{Name: "billing"}, name[:last], uint64(name[last])}, at: at}); d != nil {
 				found = append(found, d.PreviousVersion+" to "+d.Version)
 			}
 		}

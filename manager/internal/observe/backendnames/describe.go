@@ -46,6 +46,8 @@ func (v view) describeHost(id binnacle.BackendID, name string) api.NamedHost {
 	h := api.NamedHost{Host: id, Source: api.NamedByTraces}
 	if v.team[id] != "" {
 		h.Source = api.NamedByTeam
+	} else {
+		h.OnlyIn = v.tracedIn(id, name)
 	}
 	traced := []string{v.traced[id]}
 	for _, address := range v.Ports(id) {

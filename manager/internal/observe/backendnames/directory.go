@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/identity"
 )
 
 // HostPrefix begins a value of a filter or a silence that means a host, although a service has the same name.
@@ -17,7 +18,8 @@ const HostPrefix = "host:"
 // pauses of an endpoint that is called once a week.
 const staleAfter = 8 * 24 * time.Hour
 
-// A Directory has the names of one moment. It never changes, and a nil one has no names.
+// A Directory has the names of one moment in some groups. An address has a name only if that holds in all of them
+// whose spans show it. It never changes, and a nil one has no names.
 //
 // An address is a host with its port. Nodes count the calls to each address, and a stock KrakenD those to each host.
 type Directory struct {
@@ -30,11 +32,15 @@ type Directory struct {
 	// ports has those of a host together with the addresses of team.
 	ports map[binnacle.BackendID][]binnacle.BackendID
 	// hosts has the keys of team and traced by their names.
-	hosts map[string][]binnacle.BackendID
+	hosts  map[string][]binnacle.BackendID
+	scopes *scopes
 }
 
-func newDirectory(team map[string]given, sightings map[string]sighting) *Directory {
+// build returns the directory of some groups, each with the sightings that hold there.
+func (s *scopes) build(views map[binnacle.Group][]sighting) *Directory {
+	team := s.team
 	d := &Directory{
+		scopes: s,
 		team:   map[binnacle.BackendID]string{},
 		traced: map[binnacle.BackendID]string{},
 		merged: map[lookup][]binnacle.BackendID{},
@@ -49,18 +55,32 @@ func newDirectory(team map[string]given, sightings map[string]sighting) *Directo
 			}
 		}
 	}
-	d.addSightings(withoutStale(sightings))
-	for _, all := range []map[binnacle.BackendID]string{d.team, d.traced} {
-		for id := range all {
-			if name := d.ownName(id); name != "" {
-				d.hosts[name] = with(d.hosts[name], id)
+	for id, name := range d.team {
+		d.hosts[name] = with(d.hosts[name], id)
+	}
+	if len(views) == 0 {
+		views = map[binnacle.Group][]sighting{"": s.ofAll}
+	}
+	names := map[binnacle.BackendID][]string{}
+	for _, sightings := range views {
+		for address, services := range d.addPorts(sightings) {
+			// An address at which several answer, such as an ingress, has no name.
+			names[address] = append(names[address], only(distinct(services)))
+		}
+	}
+	for address, all := range names {
+		d.traced[address] = only(distinct(all))
+		for _, traced := range all {
+			if name := cmp.Or(d.team[address], d.team[HostOf(address)], traced); name != "" {
+				d.hosts[name] = with(d.hosts[name], address)
 			}
 		}
 	}
 	return d
 }
 
-func (d *Directory) addSightings(sightings []sighting) {
+// addPorts adds the ports of some sightings, and returns the services at each address.
+func (d *Directory) addPorts(sightings []sighting) map[binnacle.BackendID][]string {
 	services := map[binnacle.BackendID][]string{}
 	for _, s := range sightings {
 		services[s.Address] = append(services[s.Address], s.Services...)
@@ -73,21 +93,18 @@ func (d *Directory) addSightings(sightings []sighting) {
 			d.merged[at] = with(d.merged[at], s.Address)
 		}
 	}
-	for address, all := range services { // An address at which several answer, such as an ingress, has no name.
-		d.traced[address] = only(distinct(all))
-	}
+	return services
 }
 
 // withoutStale leaves out the ports and the routes of a host that are no longer in use.
-func withoutStale(sightings map[string]sighting) []sighting {
+func withoutStale(sightings []sighting) []sighting {
 	newest := map[binnacle.BackendID]time.Time{}
 	for _, s := range sightings {
 		if host := HostOf(s.Address); s.Seen.After(newest[host]) {
 			newest[host] = s.Seen
 		}
 	}
-	isStale := func(s sighting) bool { return newest[HostOf(s.Address)].Sub(s.Seen) > staleAfter }
-	return slices.DeleteFunc(slices.Collect(maps.Values(sightings)), isStale)
+	return slices.DeleteFunc(sightings, func(s sighting) bool { return newest[HostOf(s.Address)].Sub(s.Seen) > staleAfter })
 }
 
 // with adds a backend to a list that is in order, unless it has that.
@@ -196,12 +213,31 @@ func (d *Directory) IsPart(id binnacle.BackendID) bool {
 // IsName reports whether a value of a filter or a silence means a service. The host of another service keeps
 // its meaning, even if it is spelled like a name.
 func (d *Directory) IsName(text string) bool {
-	if len(d.HostsOf(text)) == 0 {
+	if len(d.Namesakes(text)) == 0 {
 		return false
 	}
 	host := binnacle.BackendID(text)
 	isHost := d.team[host] != "" || len(d.ports[host]) > 0
-	return !isHost || slices.Contains(d.NamesAt(host), text)
+	isOwnHost := slices.ContainsFunc(d.hosts[text], func(id binnacle.BackendID) bool { return HostOf(id) == host })
+	return !isHost || isOwnHost || slices.ContainsFunc(d.NamesAt(host), func(name string) bool { return Selects(text, name) })
+}
+
+// Selects reports whether a value of a filter, a silence or a mark selects a name. A plain name also selects the
+// qualified ones of its namesakes.
+func Selects(typed, name string) bool { return typed == name || typed == identity.PlainName(name) }
+
+// Namesakes returns in order the names that a value selects.
+func (d *Directory) Namesakes(typed string) (names []string) {
+	if d == nil {
+		return nil
+	}
+	for name := range d.hosts {
+		if Selects(typed, name) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // CutHostPrefix returns a value without HostPrefix, and whether it had that.

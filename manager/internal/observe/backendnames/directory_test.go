@@ -37,7 +37,7 @@ func testDirectory() *Directory {
 		seen("ingress:80", "/a", 0, "a"), seen("ingress:80", "/b", 0, "b"),
 		seen("moved:1", "/m", month, "former"), seen("moved:2", "/m", 0, "present"),
 		seen("dead:80", "/d", month, "dead"),
-	))
+	), nil, nil)
 }
 
 func TestNameOf(t *testing.T) {
@@ -79,7 +79,7 @@ func TestNameThatFitsNothingSaysSo(t *testing.T) {
 		"quiet":    {Hosts: []binnacle.BackendID{"node-3:80"}},
 	}
 	v := view{
-		Directory: newDirectory(team, byIndex(seen("apps:8001", "/rates", 0, "rates"))), given: team,
+		Directory: newDirectory(team, byIndex(seen("apps:8001", "/rates", 0, "rates")), nil, nil), given: team,
 		known: []string{"apps", "node-2:80", "node-3:80", "node:80", "quiet"},
 	}
 	for name, want := range map[string]string{

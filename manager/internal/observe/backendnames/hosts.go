@@ -17,6 +17,14 @@ func ParseBackend(text string) (_ binnacle.BackendID, ok bool) {
 // Overlap reports whether two backends are the same, or one is a port of the other.
 func Overlap(a, b binnacle.BackendID) bool { return a == b || HostOf(a) == b || a == HostOf(b) }
 
+// TracedNameAt returns the service that traces show at an address, whatever the team calls it, or "".
+func (d *Directory) TracedNameAt(address binnacle.BackendID) string {
+	if d == nil {
+		return ""
+	}
+	return d.traced[address]
+}
+
 // TracedHostsOf returns in order the addresses at which traces show a service, whatever the team calls them.
 func (d *Directory) TracedHostsOf(service string) (hosts []binnacle.BackendID) {
 	if d == nil {

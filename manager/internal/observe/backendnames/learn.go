@@ -13,6 +13,9 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
+	"github.com/binnacle-project/binnacle/internal/telemetry/activity"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/origin"
 )
@@ -20,6 +23,8 @@ import (
 const (
 	// A round makes at most perRound lookups, each in the traces of sampleSize requests.
 	interval, perRound, sampleSize = 10 * time.Second, 10, 25
+	// maxRead bounds the traces that a lookup reads, since those of other groups lie among them.
+	maxRead = 200
 	// The pause between two lookups of the same calls doubles up to longestPause.
 	longestPause = 10 * time.Minute
 	// A sighting that has not changed is written again after renewAfter. It is deleted after forgetAfter.
@@ -33,7 +38,8 @@ const (
 // Activity has the backends that gateways call. See activity.Aggregator.
 type Activity interface {
 	Backends(window time.Duration) map[binnacle.BackendID]*api.Activity
-	BackendEndpoints(binnacle.BackendID) []string
+	Groups(window time.Duration) map[binnacle.Group]*api.Activity
+	BackendCallers(binnacle.BackendID) []activity.Caller
 }
 
 // Traces has the requests of gateways. See requests.Scanner.
@@ -48,13 +54,19 @@ type Learner struct {
 	Activity Activity
 	Log      *slog.Logger
 
-	turns map[lookup]turn
+	turns map[groupLookup]turn
 }
 
 // A lookup is about the calls to a backend, from one route or from any.
 type lookup struct {
 	backend binnacle.BackendID
 	route   string
+}
+
+// A groupLookup is about those calls of one group.
+type groupLookup struct {
+	group binnacle.Group
+	lookup
 }
 
 type turn struct {
@@ -85,17 +97,9 @@ func (l *Learner) round(ctx context.Context, now time.Time) {
 	changes := map[string]*sighting{}
 	for _, at := range l.due(now) {
 		for address, services := range origin.ServicesAt(at.backend, l.callsOf(ctx, at, now)) {
-			key := url.PathEscape(string(address)) + "/" + url.PathEscape(at.route)
-			old := stored[key]
-			if len(services) == 0 { // One that is down keeps its name.
-				services = old.Services
-			}
-			services = services[:min(len(services), 2)]
-			isMerged := old.IsMerged || address != at.backend
-			isNews := !slices.Equal(services, old.Services) || isMerged != old.IsMerged || now.Sub(old.Seen) > renewAfter
-			if isNews && (isMerged || len(services) > 0) && len(key) <= maxKey {
-				changes[key] = &sighting{Address: address, Route: at.route, IsMerged: isMerged, Services: services, Seen: now.UTC()}
-			}
+			seen := sighting{Group: new(at.group), Address: address, Route: at.route, IsMerged: address != at.backend, Seen: now.UTC()}
+			seen.Services = services[:min(len(services), 2)]
+			noteSighting(changes, stored, seen)
 		}
 	}
 	for _, key := range outdated(stored, now) {
@@ -108,20 +112,56 @@ func (l *Learner) round(ctx context.Context, now time.Time) {
 	}
 }
 
+// noteSighting adds the changes that a sighting makes to the stored ones.
+func noteSighting(changes map[string]*sighting, stored map[string]sighting, seen sighting) {
+	keyOfAll := url.PathEscape(string(seen.Address)) + "/" + url.PathEscape(seen.Route)
+	key := keyOfAll + "/" + url.PathEscape(filter.GroupText(*seen.Group))
+	old := stored[key]
+	ofAll, hasOfAll := stored[keyOfAll]
+	if len(key) > maxKey || len(seen.Services) == 0 && len(ofAll.Services) > 0 {
+		return
+	}
+	if hasOfAll {
+		changes[keyOfAll] = nil
+	}
+	if len(seen.Services) == 0 { // One that is down keeps its name.
+		seen.Services = old.Services
+	}
+	seen.IsMerged = seen.IsMerged || old.IsMerged
+	isNews := !slices.Equal(seen.Services, old.Services) || seen.IsMerged != old.IsMerged || seen.Seen.Sub(old.Seen) > renewAfter
+	if isNews && (seen.IsMerged || len(seen.Services) > 0 || isNamedElsewhere(stored, seen.Address)) {
+		changes[key] = &seen
+	}
+}
+
+// isNamedElsewhere reports whether it is worth knowing that a group's spans show no service at an address.
+func isNamedElsewhere(stored map[string]sighting, address binnacle.BackendID) bool {
+	for _, s := range stored {
+		if s.Address == address && len(s.Services) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // due returns the lookups of a round, and sets their next turns.
-func (l *Learner) due(now time.Time) (due []lookup) {
-	turns := map[lookup]turn{}
+func (l *Learner) due(now time.Time) (due []groupLookup) {
+	turns := map[groupLookup]turn{}
+	serving := l.Activity.Groups(time.Minute)
 	for id := range l.Activity.Backends(time.Minute) {
-		for _, route := range l.routesOf(id) {
-			at := lookup{id, route}
+		for _, at := range l.lookupsOf(id) {
+			if serving[at.group] == nil {
+				continue
+			}
 			turns[at] = l.turns[at]
 			if !now.Before(turns[at].next) {
 				due = append(due, at)
 			}
 		}
 	}
-	slices.SortFunc(due, func(a, b lookup) int {
-		return cmp.Or(turns[a].next.Compare(turns[b].next), cmp.Compare(a.backend, b.backend), cmp.Compare(a.route, b.route))
+	slices.SortFunc(due, func(a, b groupLookup) int {
+		byPlace := cmp.Or(cmp.Compare(a.backend, b.backend), cmp.Compare(a.route, b.route), cmp.Compare(a.group, b.group))
+		return cmp.Or(turns[a].next.Compare(turns[b].next), byPlace)
 	})
 	due = due[:min(len(due), perRound)]
 	for _, at := range due {
@@ -132,29 +172,40 @@ func (l *Learner) due(now time.Time) (due []lookup) {
 	return due
 }
 
-// routesOf returns the routes that are looked up one by one, or the empty one for all. A host without a port can have
-// another service for each, and a sample of all its calls would miss the rare ones.
-func (l *Learner) routesOf(id binnacle.BackendID) []string {
-	if HostOf(id) == id {
-		if routes := l.Activity.BackendEndpoints(id); len(routes) > 0 {
-			return routes
+// lookupsOf returns those of a backend. A host without a port can have another service for each route, and a sample
+// of all its calls would miss the rare ones. So its routes are looked up one by one.
+func (l *Learner) lookupsOf(id binnacle.BackendID) (all []groupLookup) {
+	callers := l.Activity.BackendCallers(id)
+	hasRoutes := map[binnacle.Group]bool{}
+	for _, from := range callers {
+		hasRoutes[from.Group] = hasRoutes[from.Group] || from.Route != "" && HostOf(id) == id
+	}
+	for _, from := range callers {
+		if hasRoutes[from.Group] && from.Route != "" {
+			all = append(all, groupLookup{from.Group, lookup{id, from.Route}})
 		}
 	}
-	return []string{""}
+	for g, has := range hasRoutes {
+		if !has {
+			all = append(all, groupLookup{g, lookup{id, ""}})
+		}
+	}
+	return all
 }
 
-func (l *Learner) callsOf(ctx context.Context, at lookup, now time.Time) (sample []*origin.Request) {
+func (l *Learner) callsOf(ctx context.Context, at groupLookup, now time.Time) (sample []*origin.Request) {
 	ctx, cancel := context.WithTimeout(ctx, interval)
 	defer cancel()
-	q := api.RequestQuery{Route: at.route, Since: now.Add(-2 * longestPause), Until: now.Add(-origin.SpansWithin), Limit: sampleSize}
+	q := api.RequestQuery{Route: at.route, Since: now.Add(-2 * longestPause), Until: now.Add(-origin.SpansWithin), Limit: maxRead}
+	q.Filters = services.Encode(filter.OfGroup(at.group))
 	if at.route == "" {
 		q.Backend = at.backend
 	}
 	err := l.Traces.Scan(ctx, q, func(k api.KeptRequest, td ptrace.Traces) bool {
-		if r := origin.Read(td, k); r != nil {
+		if r := origin.Read(td, k, l.Names.Holders.NameOf); r != nil {
 			sample = append(sample, r)
 		}
-		return true
+		return len(sample) < sampleSize
 	})
 	if err != nil { // The summary reports an engine that fails.
 		l.Log.Debug("the name of a backend is not known", "backend", at.backend, "err", err)

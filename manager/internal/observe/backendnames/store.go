@@ -15,12 +15,15 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/etag"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/objects"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/holders"
 )
 
 const (
@@ -28,6 +31,10 @@ const (
 	teamPrefix = "backend-names/"
 	// tracedPrefix begins those of the sightings.
 	tracedPrefix = "traced-backends/"
+	// holdersPrefix begins those of the claims to the names in traces.
+	holdersPrefix = "backend-holders/"
+	// servicesLast is how long a Directory goes by the environments that the groups had when it was made.
+	servicesLast = 10 * time.Second
 	// maxNames bounds the team's names.
 	maxNames = 1000
 )
@@ -46,8 +53,10 @@ func (g given) version() string {
 	return etag.Of(g.Hosts)
 }
 
-// A sighting is what spans have last shown of the calls to an address, from one route or from any.
+// A sighting is what the spans of a group have last shown of the calls to an address, from one route or from any.
 type sighting struct {
+	// Group is nil if version 0.10 has stored it. It then holds in all groups, until any shows a service there.
+	Group   *binnacle.Group    `json:"group,omitempty"`
 	Address binnacle.BackendID `json:"address"`
 	Route   string             `json:"route,omitempty"`
 	// IsMerged says that the calls are counted under the host alone.
@@ -60,10 +69,14 @@ type sighting struct {
 
 // A Store holds the names. It is safe for concurrent use, and a nil one has none. Only the leader can change them.
 type Store struct {
-	state  *state.Store
-	team   *objects.Store[given]
-	traced *mirror.Map[sighting]
-	latest atomic.Pointer[snapshot]
+	// Holders decides which of several backends keeps the name that they have in their spans.
+	Holders *holders.Book
+
+	state    *state.Store
+	services func() services.Directory
+	team     *objects.Store[given]
+	traced   *mirror.Map[sighting]
+	latest   atomic.Pointer[snapshot]
 }
 
 // A snapshot is a Directory with the values from which it was made.
@@ -71,12 +84,13 @@ type snapshot struct {
 	*Directory
 	given     map[string]given
 	sightings map[string]sighting
+	made      time.Time
 }
 
 // Open reads the control state.
-func Open(ctx context.Context, store *state.Store, log *slog.Logger) (s *Store, err error) {
+func Open(ctx context.Context, store *state.Store, known func() services.Directory, log *slog.Logger) (s *Store, err error) {
 	log = log.With("component", "backend names")
-	s = &Store{state: store}
+	s = &Store{state: store, services: known}
 	s.team, err = objects.Open(ctx, store, objects.Kind[given]{
 		Prefix: teamPrefix, Plural: "names of backends", Limit: maxNames, Version: given.version,
 		Audit: func(ctx context.Context, name string, old, changed given) {
@@ -89,6 +103,9 @@ func Open(ctx context.Context, store *state.Store, log *slog.Logger) (s *Store, 
 	if s.traced, err = mirror.Open[sighting](ctx, store, tracedPrefix, log); err != nil {
 		return nil, fmt.Errorf("read the traced names of backends: %w", err)
 	}
+	if s.Holders, err = holders.Open(ctx, store, holdersPrefix, log); err != nil {
+		return nil, err
+	}
 	return s, nil
 }
 
@@ -97,22 +114,34 @@ func (s *Store) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	wg.Go(func() { s.team.Run(ctx) })
 	wg.Go(func() { s.traced.Run(ctx) })
+	wg.Go(func() { s.Holders.Run(ctx) })
 	wg.Wait()
 	return nil
 }
 
-// Directory returns the present names.
+// Directory returns the present names of all groups.
 func (s *Store) Directory() *Directory {
 	if s == nil {
 		return nil
 	}
 	team, sightings := s.team.All(), s.traced.All()
 	last := s.latest.Load()
-	if last == nil || !isSameMap(last.given, team) || !isSameMap(last.sightings, sightings) {
-		last = &snapshot{newDirectory(team, sightings), team, sightings}
-		s.latest.Store(last)
+	isCurrent := last != nil && isSameMap(last.given, team) && isSameMap(last.sightings, sightings)
+	if isCurrent && (len(sightings) == 0 || time.Since(last.made) < servicesLast) {
+		return last.Directory
 	}
-	return last.Directory
+	var known services.Directory
+	if len(sightings) > 0 {
+		known = s.services()
+	}
+	next := snapshot{given: team, sightings: sightings, made: time.Now()}
+	if isCurrent && reflect.DeepEqual(known, last.scopes.services) {
+		next.Directory = last.Directory
+	} else {
+		next.Directory = newDirectory(team, sightings, known, s.Holders)
+	}
+	s.latest.Store(&next)
+	return next.Directory
 }
 
 // isSameMap compares by identity, which is enough because a mirror replaces its map with each change.
@@ -120,8 +149,10 @@ func isSameMap[T any](a, b map[string]T) bool {
 	return reflect.ValueOf(a).UnsafePointer() == reflect.ValueOf(b).UnsafePointer()
 }
 
-// NameOf is that of the present Directory.
-func (s *Store) NameOf(id binnacle.BackendID) string { return s.Directory().NameOf(id) }
+// NameOf returns the present name of a backend in some groups, or "".
+func (s *Store) NameOf(id binnacle.BackendID, in filter.Groups) string {
+	return s.Directory().Within(in).NameOf(id)
+}
 
 // Set gives a name to some hosts, which are in order, in place of those that it had. Without hosts, it removes the
 // name. A host has one name, so it leaves any other. Set returns the former hosts of each name that has changed.

@@ -56,7 +56,7 @@ func translate(query url.Values, d services.Directory, isSender func(service str
 		query.Add("tag", binnacle.AttrGroup+":"+name)
 		return true
 	}
-	query.Set(filter.Service, cmp.Or(query.Get(filter.Service), members[0].Service))
+	query.Set(filter.Service, cmp.Or(query.Get(filter.Service), d.SelectingName(members[0])))
 	if !query.Has(filter.Environment) {
 		for _, m := range members {
 			query.Add(filter.Environment, cmp.Or(m.Environment, services.NoEnvironment))

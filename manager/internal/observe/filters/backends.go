@@ -34,7 +34,10 @@ type typedBackend struct {
 }
 
 func (r *resolver) resolveBackends() {
-	b := backendResolver{r, r.BackendNames.Directory(), sync.OnceValue(r.backends().all), map[string][]binnacle.BackendID{}}
+	if !r.Backend.Narrows() {
+		return
+	}
+	b := backendResolver{r, r.BackendNames.Directory().Within(r.Group), sync.OnceValue(r.backends().all), map[string][]binnacle.BackendID{}}
 	var all []typedBackend
 	for not, v := range values(r.Backend) {
 		t := b.interpret(not, string(v))
@@ -45,6 +48,20 @@ func (r *resolver) resolveBackends() {
 		for _, id := range t.matches {
 			b.check(t, id)
 		}
+	}
+	if len(r.Backend.Only) == 1 && all[0].isName {
+		b.leaveOutOthers(all[0].text)
+	}
+}
+
+// leaveOutOthers excludes the groups in which the hosts of a name are something else. A name that is spelled like a
+// host means that host there.
+func (b *backendResolver) leaveOutOthers(name string) {
+	if b.isKnown(binnacle.BackendID(name)) {
+		return
+	}
+	for _, g := range b.names.Without(name) {
+		b.Encoded = b.Encoded.With(filter.Not+filter.Group, filter.GroupText(g))
 	}
 }
 
@@ -62,9 +79,13 @@ func (b *backendResolver) interpret(not, text string) typedBackend {
 	host, hasPrefix := backendnames.CutHostPrefix(text)
 	id := binnacle.BackendID(host)
 	t := typedBackend{not: not, text: text, matches: []binnacle.BackendID{id}}
-	t.isName = !hasPrefix && b.names.IsName(text) && (slices.Contains(b.names.NamesAt(id), text) || !b.isKnown(id))
+	isOwnHost := slices.ContainsFunc(b.names.NamesAt(id), func(name string) bool { return backendnames.Selects(text, name) })
+	t.isName = !hasPrefix && b.names.IsName(text) && (isOwnHost || !b.isKnown(id))
 	if t.isName {
-		t.matches = b.hostsOf(text)
+		t.matches = nil
+		for _, name := range b.names.Namesakes(text) {
+			t.matches = append(t.matches, b.hostsOf(name)...)
+		}
 	}
 	if slices.Equal(t.matches, []binnacle.BackendID{binnacle.BackendID(text)}) {
 		return t

@@ -118,7 +118,7 @@ func listServices(r *http.Request) (api.ServiceList, error) {
 	list := api.ServiceList{Items: []api.ServiceMember{}}
 	list.Notices = append(unknownParams(r.URL.Query(), feature.SelectionParams), selected.Notices...)
 	for _, m := range d.Select(selected.Choice).Members {
-		item := api.ServiceMember{Service: m.Service, Environment: m.Environment, Group: m.Group, Gone: m.IsGone}
+		item := api.ServiceMember{Service: m.Service, QualifiedService: m.Qualified, Environment: m.Environment, Group: m.Group, Gone: m.IsGone}
 		item.DisplayName = d.NameOf(m.Group)
 		if heir, isFormer := d.Heirs()[m.Group]; isFormer {
 			item.RenamedTo = &heir

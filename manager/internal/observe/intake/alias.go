@@ -17,7 +17,7 @@ import (
 // countedName returns the name of the process whose spans state an instance ID that its metrics lack, or "".
 func (in *Intake) countedName(o binnacle.Origin, res *wire.ResourceSpans) string {
 	isOfKrakenD := slices.ContainsFunc(res.Scopes, func(s wire.ScopeSpans) bool { return dialect.OfScope(s.Name) == dialect.KrakenD })
-	if o.Managed || !isOfKrakenD || in.o.Addresses.Has(meaning.AddressKey(o, res.Attrs), o.Peer) {
+	if !isOfKrakenD || in.o.Addresses.Has(meaning.AddressKey(o, res.Names()), o.Peer) {
 		return ""
 	}
 	return in.names.ofPart(resourceOf(res.Attrs), o.Peer)

@@ -9,6 +9,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/internal/counts/identity"
 	"github.com/binnacle-project/binnacle/internal/counts/meaning"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
@@ -26,12 +27,15 @@ type resource struct {
 	Host       string   `json:"host,omitempty"`
 	// Environment is empty if it names none, or was stored by a version up to 0.9.
 	Environment string `json:"environment,omitempty"`
+	// Namespace is empty if it names none, or has not exported since version 0.10.
+	Namespace string `json:"namespace,omitempty"`
 }
 
 func resourceOf(attrs wire.Attrs) resource {
 	service, _ := attrs.Get(attrService)
 	r := resource{Service: xxhash.Sum64String(service.View()), Host: meaning.Text(attrs, hostAttributes...)}
 	r.Environment = meaning.Text(attrs, dialect.EnvironmentAttributes...)
+	r.Namespace = meaning.Text(attrs, identity.AttrNamespace)
 	r.Attributes = make([]uint64, 0, len(attrs))
 	for _, a := range attrs {
 		if a.Key != attrInstance {
@@ -68,9 +72,10 @@ func (r *resource) isNested(other *resource) bool {
 	})
 }
 
-// isOfOtherEnvironment reports whether two resources name different environments. One without any may have gained it.
-func (r *resource) isOfOtherEnvironment(other *resource) bool {
-	return r.Environment != "" && other.Environment != "" && r.Environment != other.Environment
+// isElsewhere reports whether two resources name different environments or namespaces. One without any may have gained it.
+func (r *resource) isElsewhere(other *resource) bool {
+	differ := func(a, b string) bool { return a != "" && b != "" && a != b }
+	return differ(r.Environment, other.Environment) || differ(r.Namespace, other.Namespace)
 }
 
 // shared counts the attributes that two resources have in common.

@@ -25,6 +25,7 @@ const (
 type namesFile struct {
 	Version   int            `json:"version"`
 	Processes []savedProcess `json:"processes"`
+	Instances []instance     `json:"instances,omitempty"`
 }
 
 type savedProcess struct {
@@ -41,7 +42,7 @@ func (in *Intake) load() error {
 	if err != nil {
 		return fmt.Errorf("read the names of senders: %w", err)
 	}
-	err = in.names.decode(data, path)
+	err = in.decode(data, path)
 	if err == nil || errors.Is(err, format.ErrNewer) {
 		return err
 	}
@@ -51,7 +52,7 @@ func (in *Intake) load() error {
 	return damage.Move(path, path+".damaged")
 }
 
-func (n *names) decode(data []byte, path string) error {
+func (in *Intake) decode(data []byte, path string) error {
 	var file namesFile
 	if err := json.Unmarshal(data, &file); err != nil {
 		return err
@@ -59,6 +60,8 @@ func (n *names) decode(data []byte, path string) error {
 	if file.Version > formatVersion {
 		return format.Newer("names of senders", path, file.Version, formatVersion)
 	}
+	in.instances.restore(file.Instances)
+	n := in.names
 	for i := range file.Processes[:min(len(file.Processes), maxProcesses)] {
 		saved := &file.Processes[i]
 		n.add(&saved.process)
@@ -71,9 +74,10 @@ func (n *names) decode(data []byte, path string) error {
 
 // save writes the names if a process has come or gone. With always, it also writes their newest times.
 func (in *Intake) save(always bool) error {
+	hasOtherInstances := in.instances.takeChanged()
 	n := in.names
 	n.mu.Lock()
-	if !n.changed && (!always || len(n.all) == 0) {
+	if !n.changed && !hasOtherInstances && (!always || len(n.all) == 0) {
 		n.mu.Unlock()
 		return nil
 	}
@@ -92,7 +96,7 @@ func (in *Intake) save(always bool) error {
 // CopyNames writes the names to a file that can take the place of Options.Path.
 func (in *Intake) CopyNames(path string) error {
 	n := in.names
-	file := namesFile{Version: formatVersion}
+	file := namesFile{Version: formatVersion, Instances: in.instances.list()}
 	n.mu.Lock()
 	for _, p := range n.all {
 		saved := savedProcess{*p, n.addresses.OfMetrics(p.addressKey())}

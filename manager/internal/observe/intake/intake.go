@@ -1,8 +1,8 @@
 // Package intake decides who has sent an export and when, before any store sees it.
 //
 // Package otlp names a sender without an instance ID after its address, which can be that of a Collector.
-// Intake gives each such process one name, by whatever way its exports come (names.go). It also moves the
-// times of gateways whose clocks are wrong (clocks.go).
+// Intake gives each such process one name, by whatever way its exports come (names.go), and tells apart those that
+// state the same ID (instances.go). It also moves the times of gateways whose clocks are wrong (clocks.go).
 //
 // Each manager of a group does this by itself, also for what its peers have received. So its counts never
 // depend on the state of a peer, and the log between managers has the exports as they came.
@@ -20,6 +20,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/addresses"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/internal/counts/identity"
 	"github.com/binnacle-project/binnacle/internal/counts/meaning"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/storage/damage"
@@ -29,8 +30,8 @@ import (
 )
 
 const (
-	attrService  = "service.name"
-	attrInstance = "service.instance.id"
+	attrService  = identity.AttrName
+	attrInstance = identity.AttrInstance
 )
 
 // Options configure an Intake. Only Damaged may be nil.
@@ -39,8 +40,9 @@ type Options struct {
 	Path string
 	// Addresses gets the address of each export.
 	Addresses *addresses.Book
-	// Identify decides the role and the group of a sender.
-	Identify func(binnacle.Origin, *wire.Resource) (dialect.Role, binnacle.Group)
+	// Identify and IdentifySpans decide the role and the group of a sender, and qualify its service.
+	Identify      func(binnacle.Origin, *wire.Resource) (dialect.Role, binnacle.Group)
+	IdentifySpans func(binnacle.Origin, *wire.ResourceSpans) (dialect.Role, binnacle.Group)
 	// DropAlias gets an instance ID that only the spans of a gateway have, with their service.
 	DropAlias func(binnacle.NodeID, string)
 	// Idle gets the requests that have resources but no points, instead of the next sink.
@@ -53,14 +55,15 @@ type Options struct {
 
 // Intake is safe for concurrent use.
 type Intake struct {
-	o      Options
-	names  *names
-	clocks clocks
+	o         Options
+	names     *names
+	instances *instances
+	clocks    clocks
 }
 
 // Open reads the names. It reports a damaged file, and goes on without it.
 func Open(o Options) (*Intake, error) {
-	in := &Intake{o: o, names: newNames(o.Addresses), clocks: clocks{of: map[clockKey]*senderClock{}}}
+	in := &Intake{o: o, names: newNames(o.Addresses), instances: newInstances(), clocks: clocks{of: map[clockKey]*senderClock{}}}
 	return in, in.load()
 }
 
@@ -75,6 +78,7 @@ func (in *Intake) Run(ctx context.Context) error {
 		if time.Since(swept) >= time.Minute {
 			swept = time.Now()
 			in.names.forgetSilent(swept)
+			in.instances.forgetSilent(swept)
 			in.clocks.forgetSilent(swept)
 		}
 		err := in.save(false)
@@ -99,13 +103,11 @@ func (in *Intake) Sink(next otlp.Sink) otlp.Sink {
 			defer renamed.undo()
 			for i := range md.Resources {
 				res := &md.Resources[i]
-				if given, ok := nameOfAddress(o, res.Attrs); ok {
-					renamed.add(&res.Attrs, given, in.names.ofMetrics(res, given, o.Peer, arrived))
-				}
-				in.o.Addresses.NoteMetrics(meaning.AddressKey(o, res.Attrs), o.Peer)
+				in.nameMetrics(o, res, arrived, &renamed)
 				role, group := in.o.Identify(o, res)
 				res.Role = string(role)
 				res.Group = group
+				in.o.Addresses.NoteMetrics(meaning.AddressKey(o, res.Names()), o.Peer)
 				in.correctClock(o, res, arrived)
 			}
 			defer restoreTimes(md)
@@ -121,19 +123,60 @@ func (in *Intake) Sink(next otlp.Sink) otlp.Sink {
 			var renamed renames
 			defer renamed.undo()
 			for i := range td.Resources {
-				attrs := &td.Resources[i].Attrs
-				if given, ok := nameOfAddress(o, *attrs); ok {
-					renamed.add(attrs, given, in.names.ofResource(*attrs, given, o.Peer))
-				} else if name := in.countedName(o, &td.Resources[i]); name != "" {
-					stated := meaning.Text(*attrs, attrInstance)
-					in.o.DropAlias(binnacle.NodeID(stated), meaning.Text(*attrs, attrService))
-					id, _ := attrs.Get(attrInstance)
-					renamed.add(attrs, id.View(), name)
-				}
-				in.o.Addresses.NoteSpans(meaning.AddressKey(o, *attrs), o.Peer)
+				res := &td.Resources[i]
+				in.nameSpans(o, res, &renamed)
+				in.o.Addresses.NoteSpans(meaning.AddressKey(o, res.Names()), o.Peer)
 			}
 			return next.WriteTraces(ctx, o, td)
 		},
+	}
+}
+
+// nameMetrics decides the instance of a resource. A stated ID stays its label if it can, so that its series go on.
+func (in *Intake) nameMetrics(o binnacle.Origin, res *wire.Resource, arrived time.Time, renamed *renames) {
+	res.Qualified = wire.Names{}
+	if given, ok := nameOfAddress(o, res.Attrs); ok {
+		renamed.add(&res.Attrs, given, in.names.ofMetrics(res, given, o.Peer, arrived))
+		return
+	}
+	if o.Managed || !o.Peer.IsValid() {
+		return
+	}
+	stated := meaning.InstanceOf(res.Attrs)
+	name, isLabel := in.instances.ofMetrics(stated, arrived)
+	if isLabel {
+		renamed.add(&res.Attrs, res.Names().Instance, name)
+	}
+	if name != stated.ID {
+		res.Qualified.Instance = name
+	}
+}
+
+// nameSpans decides the instance and the service of a resource. The spans of a gateway are stored with its name,
+// by which requests are searched.
+func (in *Intake) nameSpans(o binnacle.Origin, res *wire.ResourceSpans, renamed *renames) {
+	res.Qualified = wire.Names{}
+	if o.Managed {
+		return
+	}
+	if given, ok := nameOfAddress(o, res.Attrs); ok {
+		renamed.add(&res.Attrs, given, in.names.ofResource(res.Attrs, given, o.Peer))
+		in.o.IdentifySpans(o, res)
+		return
+	}
+	id := res.Names().Instance
+	stated := meaning.InstanceOf(res.Attrs)
+	if name := in.instances.ofSpans(stated); name != stated.ID {
+		res.Qualified.Instance = name
+	}
+	role, _ := in.o.IdentifySpans(o, res)
+	if name := in.countedName(o, res); name != "" {
+		in.o.DropAlias(binnacle.NodeID(stated.ID), meaning.Copy(res.Names().Service))
+		res.Qualified.Instance = name
+		in.o.IdentifySpans(o, res)
+	}
+	if role == dialect.Gateway {
+		renamed.add(&res.Attrs, id, res.Names().Instance)
 	}
 }
 
@@ -178,9 +221,9 @@ func (in *Intake) correctClock(o binnacle.Origin, res *wire.Resource, arrived ti
 	key := clockKey{node: o.Node}
 	isGateway := dialect.Role(res.Role) != dialect.Service
 	if !o.Managed {
-		service, _ := res.Attrs.Get(attrService)
-		key.service = maphash.String(serviceSeed, service.View())
-		key.node = meaning.SenderOf(o, res, service.View())
+		names := res.Names()
+		key.service = maphash.String(serviceSeed, names.Service)
+		key.node = meaning.SenderOf(o, names)
 	}
 	sent := time.Unix(0, int64(res.Metrics[i].Points[0].Time))
 	shift, wrong := in.clocks.shiftOf(key, isGateway, o, sent, arrived)

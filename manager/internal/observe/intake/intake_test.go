@@ -48,7 +48,10 @@ func (r *rig) open(path string) {
 	identify := func(binnacle.Origin, *wire.Resource) (dialect.Role, binnacle.Group) {
 		return dialect.Gateway, "edge"
 	}
-	r.Intake, err = Open(Options{Path: path, Addresses: new(addresses.Book), AddGap: addGap, Identify: identify, Log: slog.New(slog.DiscardHandler)})
+	identifySpans := func(binnacle.Origin, *wire.ResourceSpans) (dialect.Role, binnacle.Group) {
+		return dialect.Gateway, "edge"
+	}
+	r.Intake, err = Open(Options{Path: path, Addresses: new(addresses.Book), AddGap: addGap, Identify: identify, IdentifySpans: identifySpans, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -294,10 +297,10 @@ func TestADrainingBacklogStaysInOrder(t *testing.T) {
 }
 
 func FuzzNamesFile(f *testing.F) {
-	f.Add([]byte(`{"version":1,"processes":[{"name":"gw@192.0.2.1","resource":{"service":1,"attributes":[2]},"starts":[3],"peers":["192.0.2.1"]}]}`))
+	f.Add([]byte(`{"version":1,"processes":[{"name":"gw@192.0.2.1","resource":{"service":1,"attributes":[2]},"starts":[3],"peers":["192.0.2.1"]}],"instances":[{"name":"gw","id":"a","known":"a~gw"}]}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		r := newRig(t)
-		if r.names.decode(data, "names.json") == nil && r.send(sender{start: time.Now()}, 1) == "" {
+		if r.decode(data, "names.json") == nil && r.send(sender{start: time.Now()}, 1) == "" {
 			t.Error("a sender got no name")
 		}
 	})

@@ -268,8 +268,8 @@ func (x *export) canFollow(p *process, arrived time.Time) bool {
 	const lateness = 2 * time.Second
 
 	isOverdue := arrived.Sub(p.Arrived) > p.interval+lateness
-	gainsOrLosesEnvironment := p.Resource.Environment != x.resource.Environment
-	if p.Resource.isOfOtherEnvironment(&x.resource) || (gainsOrLosesEnvironment && !isOverdue) {
+	gainsOrLosesPlace := p.Resource.Environment != x.resource.Environment || p.Resource.Namespace != x.resource.Namespace
+	if p.Resource.isElsewhere(&x.resource) || (gainsOrLosesPlace && !isOverdue) {
 		return false
 	}
 	if x.start == 0 {
@@ -297,6 +297,7 @@ func (n *names) note(p *process, x *export, peer netip.Addr, arrived time.Time) 
 	}
 	n.addresses.NoteMetrics(p.addressKey(), peer) // Another part of the export may be waiting for its name.
 	p.Arrived = arrived
+	p.Resource.Namespace = x.resource.Namespace
 	p.Start = cmp.Or(x.start, p.Start)
 
 	if p.sighted == nil {
@@ -342,6 +343,6 @@ func (n *names) ofResource(attrs wire.Attrs, given string, peer netip.Addr) stri
 func (n *names) likelyName(r *resource, given string) string {
 	return firstName(given, r.Host, func(name string) bool {
 		p := n.holders[name]
-		return p == nil || !p.Resource.isOfOtherEnvironment(r)
+		return p == nil || !p.Resource.isElsewhere(r)
 	})
 }

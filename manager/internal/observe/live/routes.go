@@ -10,6 +10,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
 	"github.com/binnacle-project/binnacle/internal/telemetry/activity"
 	"github.com/binnacle-project/binnacle/manager/access"
@@ -20,8 +21,8 @@ import (
 // API serves the current activity.
 type API struct {
 	Activity *activity.Aggregator
-	// ServiceAt returns the name of a backend, or "".
-	ServiceAt func(binnacle.BackendID) string
+	// ServiceAt returns the name of a backend in some groups, or "".
+	ServiceAt func(binnacle.BackendID, filter.Groups) string
 }
 
 // Feature declares the routes.
@@ -94,7 +95,7 @@ func (a API) backends(r *http.Request) ([]api.Backend, error) {
 	}
 	all := Backends(a.Activity, window)
 	for i := range all {
-		all[i].Service = a.ServiceAt(all[i].ID)
+		all[i].Service = a.ServiceAt(all[i].ID, feature.Selected(r).Groups)
 	}
 	if !feature.Selected(r).Groups.Narrows() {
 		return all, nil

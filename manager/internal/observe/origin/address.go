@@ -1,6 +1,7 @@
 package origin
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -8,11 +9,13 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/conventions"
+	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/internal/counts/identity"
 )
 
 // This file says at which ports a gateway calls a backend, and who answers there.
 
-// unknownService begins the name that an SDK gives to any service without one.
+// unknownService stands for the sender of spans without a service.name.
 const unknownService = "unknown_service"
 
 // CallAddress returns the host and the port of a call. It returns "" if its span names no host.
@@ -34,19 +37,28 @@ func withPort(address binnacle.BackendID, url string) binnacle.BackendID {
 	return binnacle.MakeBackendID(host, httpPort)
 }
 
+// setCountedAs notes the backend of some calls, if the span above them names that as its product's counts do.
+func setCountedAs(calls []*call, above ptrace.Span) {
+	backend := conventions.Attribute{dialect.Traefik.SpanBackend}.Text(above.Attributes())
+	for _, c := range calls {
+		c.countedAs = cmp.Or(binnacle.BackendID(backend), c.countedAs)
+	}
+}
+
 // ServicesAt returns the addresses at which the gateway has called a backend, each with the services that have
 // answered there, in order. A backend without a port, as a stock KrakenD counts it, can have several addresses.
+// A service of Traefik is its own address.
 func ServicesAt(backend binnacle.BackendID, requests []*Request) map[binnacle.BackendID][]string {
 	found := map[binnacle.BackendID][]string{}
 	for _, r := range requests {
 		for _, c := range r.root.calls {
-			address := withPort(c.address, c.url)
+			address := cmp.Or(c.countedAs, withPort(c.address, c.url))
 			host, _ := address.Split()
 			if address == "" || (address != backend && host != string(backend)) {
 				continue
 			}
 			services := found[address]
-			hasAnswer := c.callee != nil && !c.isJob && !strings.HasPrefix(c.callee.Service, unknownService)
+			hasAnswer := c.callee != nil && !c.isJob && identity.Service{Name: c.callee.Service}.IsNamed()
 			if hasAnswer && !slices.Contains(services, c.callee.Service) {
 				services = append(services, c.callee.Service)
 				slices.Sort(services)

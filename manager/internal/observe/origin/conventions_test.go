@@ -49,7 +49,7 @@ func requestsWith(t *testing.T, lines ...string) (list []*Request) {
 		}
 	}
 	for range 10 {
-		list = append(list, Read(td, kept))
+		list = append(list, Read(td, kept, plainName))
 	}
 	return list
 }

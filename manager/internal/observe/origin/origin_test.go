@@ -11,6 +11,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/identity"
 )
 
 // traceOf builds a trace from calls such as ">>payments/2.0/b 5 20 500", separated by commas. Each has its
@@ -58,7 +59,7 @@ var kept = api.KeptRequest{SpanID: spanID(1).String()}
 // requestsOf returns 24 requests that take turns among some traces, separated by "|".
 func requestsOf(traces string) (list []*Request) {
 	for all := strings.Split(traces, "|"); traces != "" && len(list) < 24; {
-		list = append(list, Read(traceOf(all[len(list)%len(all)]), kept))
+		list = append(list, Read(traceOf(all[len(list)%len(all)]), kept, plainName))
 	}
 	return list
 }
@@ -160,7 +161,7 @@ func FuzzAnalysis(f *testing.F) {
 		}
 		s := Sample{Healthy: requestsOf(healthy)[:3]}
 		for range MinTraces {
-			if r := Read(td, kept); r != nil {
+			if r := Read(td, kept, plainName); r != nil {
 				s.Harmed = append(s.Harmed, r)
 			}
 		}
@@ -177,8 +178,10 @@ func TestFailedOnlyByStatus(t *testing.T) {
 		">orders 0 1 ECONNREFUSED":             false,
 		">users 0 1 ECONNREFUSED," + deadRedis: false,
 	} {
-		if got := Read(traceOf(calls), kept).FailedOnlyByStatus(); got != want {
+		if got := Read(traceOf(calls), kept, plainName).FailedOnlyByStatus(); got != want {
 			t.Errorf("%s: got %v; want %v", calls, got, want)
 		}
 	}
 }
+
+func plainName(_ string, backend identity.Service) string { return backend.Name }

@@ -146,7 +146,7 @@ func readRecorded(t *testing.T, dir, name string) endpoints {
 			}
 			addSpan(td, api.ServicePart{Service: row[3]}, number(row[1])+1, number(row[2])+1, at).SetName(row[4])
 		}
-		r, called := Read(td, api.KeptRequest{SpanID: spanID(1).String()}), map[string]bool{}
+		r, called := Read(td, api.KeptRequest{SpanID: spanID(1).String()}, plainName), map[string]bool{}
 		if r == nil {
 			continue
 		}

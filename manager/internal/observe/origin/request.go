@@ -13,6 +13,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/conventions"
+	"github.com/binnacle-project/binnacle/internal/counts/identity"
 )
 
 // A trace with more than maxSpans is not read, and none further than maxDepth services.
@@ -50,7 +51,9 @@ type call struct {
 	failure
 	kind, operation string
 	address         binnacle.BackendID
-	callee          *visit
+	// countedAs is the backend that the gateway's counts have in the place of the address, or "".
+	countedAs binnacle.BackendID
+	callee    *visit
 	// peerName is the caller's name for the other side, or "".
 	peerName string
 	// url is as the sender wrote it. It is only compared, and never leaves this package.
@@ -63,6 +66,7 @@ type call struct {
 
 type span struct {
 	ptrace.Span
+	resource pcommon.Map
 	sender   api.ServicePart
 	children []*span
 	// consumers have taken the messages that it has sent.
@@ -70,7 +74,7 @@ type span struct {
 }
 
 // Read returns what a trace shows of a request. It returns nil if the trace lacks its span or is too large.
-func Read(td ptrace.Traces, k api.KeptRequest) *Request {
+func Read(td ptrace.Traces, k api.KeptRequest, nameOf Namer) *Request {
 	if td.SpanCount() > maxSpans {
 		return nil
 	}
@@ -80,6 +84,7 @@ func Read(td ptrace.Traces, k api.KeptRequest) *Request {
 		return nil
 	}
 	root, above := spans[i], map[*span]bool{}
+	nameSenders(spans, identity.Of(root.resource).Environment, nameOf)
 	for s := root; s != nil && !above[s]; s = byID[s.ParentSpanID()] {
 		above[s] = true
 	}
@@ -104,17 +109,27 @@ func Read(td ptrace.Traces, k api.KeptRequest) *Request {
 func index(td ptrace.Traces) (spans []*span, byID map[pcommon.SpanID]*span) {
 	byID = map[pcommon.SpanID]*span{}
 	for _, rs := range td.ResourceSpans().All() {
-		sender := senderOf(rs.Resource().Attributes())
 		for _, ss := range rs.ScopeSpans().All() {
 			for _, s := range ss.Spans().All() {
 				if id := s.SpanID(); byID[id] == nil {
-					byID[id] = &span{Span: s, sender: sender}
+					byID[id] = &span{Span: s, resource: rs.Resource().Attributes()}
 					spans = append(spans, byID[id])
 				}
 			}
 		}
 	}
 	return spans, byID
+}
+
+// nameSenders sets the senders of the spans of a trace, which are in the order of their resources.
+func nameSenders(spans []*span, environment string, nameOf Namer) {
+	for i, s := range spans {
+		if i > 0 && s.resource == spans[i-1].resource {
+			s.sender = spans[i-1].sender
+		} else {
+			s.sender = senderOf(s.resource, environment, nameOf)
+		}
+	}
 }
 
 func (s *span) interval() interval {
@@ -168,6 +183,7 @@ func callsBelow(parent *span, v *visit, depth int) (calls []*call, inner failure
 		case s.isCall() && (len(below) == 0 || !isService(c.kind)): // the client of a database may use HTTP
 			calls = append(calls, c)
 		default:
+			setCountedAs(below, s.Span)
 			calls, inner = append(calls, below...), cmp.Or(c.failure, cause, inner)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/auth/redact"
 	"github.com/binnacle-project/binnacle/internal/counts/conventions"
+	"github.com/binnacle-project/binnacle/internal/counts/identity"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
@@ -32,19 +33,25 @@ func name(text string) string {
 	return words.Clip(strings.Trim(notInName.ReplaceAllString(redact.Masker{}.Path(text), "-"), "-_"), maxName)
 }
 
-// ServiceName returns the name that origins have for a service.name.
-func ServiceName(text string) string { return name(text) }
+// A Namer returns what a backend is called among those that the gateways of an environment reach.
+type Namer func(environment string, backend identity.Service) string
+
+// BackendOf returns a service with the words that origins have for it. If it names no environment, it belongs to that
+// of the gateway that has called it.
+func BackendOf(stated identity.Service, ofGateway string) identity.Service {
+	return identity.Service{Namespace: name(stated.Namespace), Name: name(stated.Name), Environment: name(cmp.Or(stated.Environment, ofGateway))}
+}
 
 // The attributes of a resource. An instance has the name that people know best.
 var (
-	attrService  = conventions.Attribute{"service.name"}
 	attrVersion  = conventions.Attribute{"service.version"}
 	attrInstance = conventions.Attribute{"k8s.pod.name", "service.instance.id", "host.name"}
 )
 
-func senderOf(resource pcommon.Map) api.ServicePart {
+// senderOf returns the sender of a resource in the trace of a gateway's environment.
+func senderOf(resource pcommon.Map, environment string, nameOf Namer) api.ServicePart {
 	return api.ServicePart{
-		Service:  cmp.Or(name(attrService.Text(resource)), unknownService),
+		Service:  cmp.Or(nameOf(environment, BackendOf(identity.Of(resource), environment)), unknownService),
 		Version:  name(attrVersion.Text(resource)),
 		Instance: name(attrInstance.Text(resource)),
 	}

@@ -7,6 +7,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/binnacle-project/binnacle/internal/counts/conventions"
+	"github.com/binnacle-project/binnacle/internal/counts/identity"
 	"github.com/binnacle-project/binnacle/internal/counts/krakend"
 	"github.com/binnacle-project/binnacle/internal/telemetry/traces/jaegerapi"
 )
@@ -41,7 +42,7 @@ func (p *Pipeline) recallConditions(ctx context.Context) {
 }
 
 func (p *Pipeline) recallConditionsOf(res ptrace.ResourceSpans) {
-	service := conventions.Attribute{"service.name"}.Text(res.Resource().Attributes())
+	service := p.Senders.NameOf(identity.Of(res.Resource().Attributes()))
 	for _, scope := range res.ScopeSpans().All() {
 		for _, s := range scope.Spans().All() {
 			attrs := s.Attributes()

@@ -141,7 +141,7 @@ func Open(ctx context.Context, o Options) (_ *Pipeline, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if p.BackendNames, err = backendnames.Open(ctx, o.State, o.Log); err != nil {
+	if p.BackendNames, err = backendnames.Open(ctx, o.State, p.Senders.Directory, o.Log); err != nil {
 		return nil, err
 	}
 	var remote Remote
@@ -166,7 +166,8 @@ func Open(ctx context.Context, o Options) (_ *Pipeline, err error) {
 	}
 
 	p.Intake, err = intake.Open(intake.Options{
-		Path: filepath.Join(o.DataDir, senderNamesFile), Identify: p.Senders.Identify, Idle: p.writeIdle, DropAlias: p.Senders.DropAlias,
+		Path: filepath.Join(o.DataDir, senderNamesFile), Idle: p.writeIdle,
+		Identify: p.Senders.Identify, IdentifySpans: p.Senders.IdentifySpans, DropAlias: p.Senders.DropAlias,
 		Addresses: p.Metrics.Traffic().Addresses(), AddGap: p.Metrics.Traffic().AddGap, Damaged: o.Damaged, Log: log,
 	})
 	if err != nil {

@@ -1,6 +1,7 @@
 package requests
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -9,20 +10,25 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/conventions"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/internal/counts/identity"
 )
 
 // groupOf returns the declared or derived group of some gateways, or "".
-func (f *finder) groupOf(service, environment string, isGateway bool) binnacle.Group {
-	declared := f.declaredGroup(service)
-	if declared == "" && !isGateway {
+func (f *finder) groupOf(of identity.Service, isGateway bool) binnacle.Group {
+	group := f.declaredGroup(of.Name)
+	if group == "" && !isGateway {
 		return ""
 	}
-	for _, d := range f.declared {
-		if d.Service == service && d.Position == api.PositionDerived && d.Environment == environment {
+	for _, d := range slices.Backward(f.declared) {
+		switch {
+		case d.Service != of.Name || d.Position != api.PositionDerived || d.Environment != of.Environment:
+		case d.Namespace == cmp.Or(of.Namespace, identity.NoNamespace):
 			return d.Group
+		case d.Namespace == "": // It holds the name.
+			group = d.Group
 		}
 	}
-	return declared
+	return group
 }
 
 // declaredGroup returns the group with which a service was declared, or "". Its other environments have derived ones.

@@ -12,6 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/conventions"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/internal/counts/identity"
 	"github.com/binnacle-project/binnacle/internal/counts/krakend"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/route"
@@ -66,10 +67,7 @@ func (s span) text(a conventions.Attribute) string { return a.Text(s.Attributes(
 // role returns the role and the group of the span's sender.
 func (f *finder) role(s span) (dialect.Role, binnacle.Group) {
 	group := binnacle.Group(attr(s.resource, binnacle.AttrGroup)) // only a node has it
-	groupOf := func(service string) binnacle.Group {
-		environment := conventions.Attribute(dialect.EnvironmentAttributes).Text(s.resource)
-		return f.groupOf(service, environment, s.dialect.Native)
-	}
+	groupOf := func(string) binnacle.Group { return f.groupOf(identity.Of(s.resource), s.dialect.Native) }
 	return dialect.Declared(groupOf).RoleOf(binnacle.Origin{Managed: group != "", Group: group}, attr(s.resource, tagService), s.dialect)
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/internal/counts/identity"
 	"github.com/binnacle-project/binnacle/internal/counts/meaning"
 	"github.com/binnacle-project/binnacle/internal/telemetry/activity"
 	"github.com/binnacle-project/binnacle/otlp"
@@ -24,6 +25,7 @@ const (
 // An arrival is what one export shows of its sender. Its flags mean what those of sender do.
 type arrival struct {
 	signal                                   string
+	names                                    wire.Names
 	dialect                                  *dialect.Dialect
 	durations, isScraped, hasUnknownOutcomes bool
 	layers                                   layers
@@ -36,7 +38,7 @@ type arrival struct {
 func (s *Service) WriteMetrics(_ context.Context, o binnacle.Origin, m *wire.Metrics) (otlp.Result, error) {
 	for i := range m.Resources {
 		res := &m.Resources[i]
-		a := arrival{signal: metrics, dialect: dialect.Conventions, isIdle: res.Points() == 0}
+		a := arrival{signal: metrics, names: res.Names(), dialect: dialect.Conventions, isIdle: res.Points() == 0}
 		for j := range res.Metrics {
 			m := &res.Metrics[j]
 			d := dialect.OfMetric(m.Scope, m.Name, m.Unit)
@@ -64,7 +66,7 @@ func (s *Service) WriteTraces(_ context.Context, o binnacle.Origin, t *wire.Trac
 		for j := range res.Scopes {
 			d = d.Or(dialect.OfScope(res.Scopes[j].Name))
 		}
-		s.arrived(o, res.Attrs, arrival{signal: traces, dialect: d})
+		s.arrived(o, res.Attrs, arrival{signal: traces, names: res.Names(), dialect: d})
 	}
 	return otlp.Result{}, nil
 }
@@ -79,7 +81,8 @@ func (s *Service) Logs(next func(*wire.Logs) error) func(*wire.Logs) error {
 			attrs := l.Resources[i].Attrs
 			group := binnacle.Group(attr(attrs, binnacle.AttrGroup)) // only a node has it
 			o := binnacle.Origin{Managed: group != "", Group: group, Node: binnacle.NodeID(attr(attrs, "service.instance.id"))}
-			s.arrived(o, attrs, arrival{signal: logs, dialect: dialect.Conventions})
+			names := wire.Names{Service: attr(attrs, identity.AttrName), Instance: string(o.Node)}
+			s.arrived(o, attrs, arrival{signal: logs, names: names, dialect: dialect.Conventions})
 		}
 		return next(l)
 	}
@@ -93,7 +96,7 @@ func attr(attrs wire.Attrs, key string) string {
 func (s *Service) arrived(o binnacle.Origin, attrs wire.Attrs, a arrival) {
 	id := senderID{instance: o.Node}
 	if !o.Managed {
-		id = senderID{binnacle.NodeID(attr(attrs, "service.instance.id")), attr(attrs, "service.name")}
+		id = senderID{binnacle.NodeID(clip(a.names.Instance, maxName)), clip(a.names.Service, maxName)}
 	}
 	if id.service == binnacle.ServiceManager {
 		return
@@ -104,7 +107,7 @@ func (s *Service) arrived(o binnacle.Origin, attrs wire.Attrs, a arrival) {
 	if a.signal != logs { // The origin of logs is only what their resource says.
 		one.origin = o
 		one.origin.Peer = netip.Addr{}
-		one.addressKey = meaning.AddressKey(o, attrs)
+		one.addressKey = meaning.AddressKey(o, a.names)
 	}
 	one.dialect = a.dialect.Or(one.dialect)
 	if o.Managed {
@@ -116,6 +119,9 @@ func (s *Service) arrived(o binnacle.Origin, attrs wire.Attrs, a arrival) {
 		one.noteEnvironment(attrs, a.signal)
 		if a.signal == traces {
 			s.dropStraySpansLocked(id, one)
+		}
+		if a.signal == metrics && isFirst {
+			s.dropUnqualifiedLocked(id)
 		}
 		if a.signal == metrics {
 			s.noteReleaseLocked(id, one, attr(attrs, "service.version"))
@@ -159,7 +165,7 @@ func (s *Service) isOfGateway(id senderID, one *sender, attrs wire.Attrs) bool {
 		service, _ := attrs.Get("service.name")
 		return service.View() != binnacle.ServiceAgent
 	}
-	_, isDeclared := s.declarations.All()[id.service]
+	_, isDeclared := s.declarations.All()[s.statedName(id.service)]
 	return (isDeclared || one.isNative(id)) && (one.isCounted(dialect.Gateway) || one.lacksRequests())
 }
 

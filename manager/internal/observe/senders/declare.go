@@ -44,11 +44,18 @@ func (s *Service) Group(service string) binnacle.Group {
 }
 
 func (s *Service) groupLocked(service string) binnacle.Group {
-	d := s.declarations.All()[service]
-	if d.Position == front || d.Position == auto && s.hasOtherGatewaysLocked(d) {
+	d, isDeclared := s.declarations.All()[service]
+	switch {
+	case !isDeclared && len(s.declarations.All()) > 0:
+		return s.namesakeGroupLocked(deployment{Service: service})
+	case s.isProxyLocked(d):
 		return dialect.ProxyPrefix + d.Group
 	}
 	return d.Group
+}
+
+func (s *Service) isProxyLocked(d declaration) bool {
+	return d.Position == front || d.Position == auto && s.hasOtherGatewaysLocked(d)
 }
 
 // hasOtherGatewaysLocked reports whether a gateway outside d's group adds to the total. Telemetry does

@@ -56,6 +56,9 @@ func (s *Service) Directory() services.Directory {
 		m.IsEphemeral = s.o.Grouping.isEphemeral(key.Environment)
 		m.HasNodes = ofNodes[key.group]
 		m.IsDeclared = !m.HasNodes && s.groupLocked(key.Service) != ""
+		if !m.HasNodes {
+			m.Qualified = s.qualifiedName(key.deployment)
+		}
 		if !m.HasNodes && !m.IsDeclared {
 			succession := s.groups.successionOf(key.deployment)
 			m.IsRenamed = succession.RenamedTo != nil

@@ -178,8 +178,11 @@ func (s *Service) noteDeclaredLocked(d deployment) {
 func (s *Service) declaredGroupLocked(d deployment) binnacle.Group {
 	e := s.environmentsLocked(d.Service)
 	declared := s.groupLocked(d.Service)
-	if e == nil || declared == "" {
-		return declared
+	if declared == "" {
+		return ""
+	}
+	if e == nil {
+		return s.namesakeGroupLocked(d)
 	}
 	_, isKnown := e.seen[d.Environment]
 	switch {

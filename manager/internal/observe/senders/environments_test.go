@@ -78,6 +78,7 @@ func openFollower(t *testing.T, store *state.Store) *Service {
 	go s.expected.Run(t.Context())
 	go s.storedServices.Run(t.Context())
 	go s.groups.stored.Run(t.Context())
+	go s.holders.Run(t.Context())
 	return s
 }
 

@@ -76,7 +76,13 @@ func (s *Service) storeChanges(ctx context.Context) error {
 	defer cancel()
 	s.retiring.Lock()
 	defer s.retiring.Unlock()
-	return errors.Join(s.expected.Write(ctx, s.changedSources()), s.storeServices(ctx), s.groups.stored.Write(ctx, s.changedGroups()), s.storeEnvironments(ctx))
+	return errors.Join(
+		s.holders.Store(ctx),
+		s.expected.Write(ctx, s.changedSources()),
+		s.storeServices(ctx),
+		s.groups.stored.Write(ctx, s.changedGroups()),
+		s.storeEnvironments(ctx),
+	)
 }
 
 // changedSources returns the changes that the control state lacks.

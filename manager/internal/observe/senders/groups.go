@@ -14,10 +14,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/counts/dialect"
-	"github.com/binnacle-project/binnacle/internal/counts/meaning"
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
-	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
 // Each service and environment of undeclared gateways is a group, so that one cannot hide the outage of another.
@@ -54,7 +51,7 @@ func (g Grouping) isEphemeral(environment string) bool {
 	})
 }
 
-// A deployment is one service in one environment.
+// A deployment is one service in one environment. Service is qualified unless it holds its name; see namesakes.go.
 type deployment struct {
 	Service     string `json:"service,omitempty"`
 	Environment string `json:"environment,omitempty"`
@@ -63,10 +60,6 @@ type deployment struct {
 // nobody has the empty group once the deployments that shared it have parted. What was usual for all of
 // them would raise alerts for one. No sender can have this service.
 var nobody = deployment{Service: binnacle.ServiceManager}
-
-func deploymentOf(attrs wire.Attrs) deployment {
-	return deployment{attr(attrs, "service.name"), meaning.Text(attrs, dialect.EnvironmentAttributes...)}
-}
 
 func (d deployment) key() string {
 	return url.PathEscape(d.Service) + "/" + url.PathEscape(d.Environment)
@@ -237,7 +230,8 @@ func (s *Service) changedGroups() map[string]*storedDeployment {
 	return changes
 }
 
-// Groups returns the declarations, and then the derived groups in the same form. s may be nil.
+// Groups returns the declarations, and then the derived groups in the same form. Their services are as spans state
+// them. s may be nil.
 func (s *Service) Groups() []api.Declaration {
 	if s == nil {
 		return nil
@@ -253,5 +247,5 @@ func (s *Service) Groups() []api.Declaration {
 			list = append(list, api.Declaration{Service: d.Service, Environment: d.Environment, Group: group, Position: api.PositionDerived})
 		}
 	}
-	return append(list, s.tracedGroupsLocked()...)
+	return s.withNamesakesLocked(append(list, s.tracedGroupsLocked()...))
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/addresses"
+	"github.com/binnacle-project/binnacle/internal/counts/identity"
 	"github.com/binnacle-project/binnacle/internal/counts/krakend"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/internal/telemetry/activity"
@@ -25,7 +26,7 @@ import (
 
 var replicaHost = netip.MustParseAddr("192.0.2.1")
 
-// A replica is a stock KrakenD. It is idle if it has no route.
+// A replica is a stock KrakenD. It is idle if it has no route. Its service may have a namespace before a slash.
 type replica struct{ id, service, environment, route string }
 
 // send returns the group of an export.
@@ -36,7 +37,12 @@ func (r replica) send(t *testing.T, s *Service, metricNames ...string) binnacle.
 func (r replica) sendVersion(t *testing.T, s *Service, version string, metricNames ...string) binnacle.Group {
 	md := pmetric.NewMetrics()
 	rm := md.ResourceMetrics().AppendEmpty()
-	rm.Resource().Attributes().PutStr("service.name", r.service)
+	stated, isQualified := identity.ParseQualified(r.service)
+	if !isQualified {
+		stated = identity.Service{Name: r.service}
+	}
+	rm.Resource().Attributes().PutStr("service.name", stated.Name)
+	rm.Resource().Attributes().PutStr("service.namespace", stated.Namespace)
 	rm.Resource().Attributes().PutStr("service.instance.id", r.id)
 	rm.Resource().Attributes().PutStr("deployment.environment", r.environment)
 	rm.Resource().Attributes().PutStr("service.version", version)

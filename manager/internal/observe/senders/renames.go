@@ -92,11 +92,11 @@ func (src *source) sharesAddress(other *source, book *addresses.Book) bool {
 
 // isRenameOf reports whether src has begun just as old stopped, and serves what that did. A service loses
 // its environment only in the rollback of one of the earlier renames.
-func (src *source) isRenameOf(old *source, earlier []Rename, book *addresses.Book) bool {
+func (src *source) isRenameOf(old *source, gainsNamespace bool, earlier []Rename, book *addresses.Book) bool {
 	isRollback := slices.ContainsFunc(earlier, func(r Rename) bool { return r.from == src.deployment && r.to == old.deployment })
 	gainsEnvironment := old.Environment == "" && src.Service == old.Service
-	// A gateway that needs a declaration keeps its service, and can change only its environment.
-	isDeclaredPair := !src.Native && !src.isManaged() && src.Service == old.Service
+	// A gateway that needs a declaration keeps its name, and can gain only an environment or a namespace.
+	isDeclaredPair := !src.Native && !src.isManaged() && (src.Service == old.Service || gainsNamespace)
 	isComparable := (src.Native && old.Native) || isDeclaredPair
 	if !isComparable || src.began.IsZero() || (src.Environment != old.Environment && !gainsEnvironment && !isRollback) {
 		return false
@@ -112,7 +112,7 @@ func (src *source) isRenameOf(old *source, earlier []Rename, book *addresses.Boo
 		return false
 	}
 	if len(src.routes) == 0 || len(old.routes) == 0 {
-		return gainsEnvironment || isDeclaredPair || src.sharesAddress(old, book)
+		return gainsEnvironment || gainsNamespace || isDeclaredPair || src.sharesAddress(old, book)
 	}
 	shared := 0
 	for route := range src.routes {
@@ -145,11 +145,17 @@ func (s *Service) followRenamesLocked() {
 		rename.from = old.deployment
 		rename.to = next.deployment
 		rename.gateways = len(old.Gateways)
-		s.groups.succeed(old.deployment, successors)
-		s.passDeclaredGroupLocked(old.deployment, successors)
-		rename.To = s.nameLocked(next)
+		if len(successors) == 1 && s.gainsNamespace(next, old) {
+			s.passNameLocked(old, next)
+			rename.To = rename.From
+			rename.to = rename.from
+		} else {
+			s.groups.succeed(old.deployment, successors)
+			s.passDeclaredGroupLocked(old.deployment, successors)
+			rename.To = s.nameLocked(next)
+			delete(s.sources, key)
+		}
 		s.renames = append(s.renames[max(0, len(s.renames)+1-maxRenames):], rename)
-		delete(s.sources, key)
 	}
 	s.reviewSuccessionsLocked()
 }
@@ -160,7 +166,10 @@ func (s *Service) successorsLocked(old *source) (successors []*source) {
 		next := s.sources[key]
 		// The source of an ephemeral environment is dropped again and again, so it always seems to have just begun.
 		mayHaveRun := s.o.Grouping.isEphemeral(next.Environment)
-		if next != old && !mayHaveRun && next.heard.After(old.heard) && next.isRenameOf(old, s.renames, s.o.Addresses) {
+		if next == old || mayHaveRun || !next.heard.After(old.heard) {
+			continue
+		}
+		if next.isRenameOf(old, s.gainsNamespace(next, old), s.renames, s.o.Addresses) {
 			successors = append(successors, next)
 		}
 	}

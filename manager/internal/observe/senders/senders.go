@@ -21,6 +21,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/internal/telemetry/activity"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/holders"
 )
 
 const (
@@ -56,6 +57,7 @@ type Service struct {
 	retiring       sync.Mutex                 // orders changes of expected
 	expected       *mirror.Map[source]        // by source.key
 	storedServices *mirror.Map[storedService] // by gatewayService.key
+	holders        *holders.Book
 
 	mu            sync.Mutex // guards the rest
 	nodes, others map[senderID]*sender
@@ -138,6 +140,9 @@ func Open(ctx context.Context, o Options) (s *Service, err error) {
 	if s.groups.stored, err = mirror.Open[storedDeployment](ctx, o.State, groupsPrefix, o.Log); err != nil {
 		return nil, fmt.Errorf("read the groups of undeclared gateways: %w", err)
 	}
+	if s.holders, err = holders.Open(ctx, o.State, holdersPrefix, o.Log); err != nil {
+		return nil, err
+	}
 	s.restoreSources()
 	s.restoreGroups()
 	return s, nil
@@ -150,6 +155,7 @@ func (s *Service) Run(ctx context.Context) error {
 	wg.Go(func() { s.expected.Run(ctx) })
 	wg.Go(func() { s.storedServices.Run(ctx) })
 	wg.Go(func() { s.groups.stored.Run(ctx) })
+	wg.Go(func() { s.holders.Run(ctx) })
 	s.storeSources(ctx)
 	wg.Wait()
 	return nil
@@ -234,6 +240,9 @@ func (s *Service) describeLocked(id senderID, one *sender) api.Sender {
 		Signals: maps.Clone(one.signals), LastSeen: one.last, Address: s.o.Addresses.Last(one.addressKey), Counted: one.isCounted(role), Advice: one.advice(role),
 	}
 	item.InTotal = item.Counted && !dialect.IsProxy(group)
+	if role == dialect.Gateway {
+		item.QualifiedService = s.qualifiedName(deployment{id.service, one.environment})
+	}
 	s.describeServiceLocked(&item, one)
 	return item
 }

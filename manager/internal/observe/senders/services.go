@@ -143,7 +143,7 @@ func (s *Service) servicesOf(instance binnacle.NodeID) (names []string) {
 	defer s.mu.Unlock()
 	for id := range s.others {
 		if instance != "" && id.instance == instance {
-			names = append(names, id.service)
+			names = append(names, s.statedName(id.service))
 		}
 	}
 	return names

@@ -5,6 +5,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/internal/counts/meaning"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
@@ -17,14 +18,19 @@ func (s *Service) IdentifySpans(o binnacle.Origin, res *wire.ResourceSpans) (dia
 	for i := range res.Scopes {
 		d = d.Or(dialect.OfScope(res.Scopes[i].Name))
 	}
-	of := deploymentOf(res.Attrs)
+	stated := meaning.ServiceOf(res.Attrs)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	role, group := dialect.Declared(s.groupLocked).RoleOf(o, of.Service, d)
-	switch {
-	case role != dialect.Gateway:
+	role, group := dialect.Declared(s.groupLocked).RoleOf(o, stated.Name, d)
+	if role != dialect.Gateway {
 		return role, group
-	case group != "":
+	}
+	of := deployment{s.nameOfSpansLocked(stated, binnacle.NodeID(res.Names().Instance)), stated.Environment}
+	res.Qualified.Service = ""
+	if of.Service != stated.Name {
+		res.Qualified.Service = of.Service
+	}
+	if group != "" {
 		return role, cmp.Or(s.declaredGroupLocked(of), group)
 	}
 	return role, s.derivedGroupLocked(of)

@@ -8,29 +8,33 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 )
 
 // namedRows gives the hosts of a backend one row under their name.
 type namedRows struct {
-	// names is nil unless the query is by backend_name.
+	// names has those of the selected groups.
 	names *backendnames.Directory
-	// hosts has those that were read, by the key of their row.
+	// hosts has those that were read, by the key of their row. It is nil unless the query is by backend_name.
 	hosts map[binnacle.BackendID]map[binnacle.BackendID]bool
+	// hasGroups says that each row is of one group.
+	hasGroups bool
 }
 
-func newNamedRows(names *backendnames.Directory, by api.ActivityBy) namedRows {
+func newNamedRows(names *backendnames.Directory, by api.ActivityBy, selected filter.Groups) namedRows {
+	n := namedRows{names: names.Within(selected), hasGroups: namesGroups(by)}
 	keys := strings.Split(string(by), ",")
-	if !slices.Contains(keys, string(api.ByBackendName)) || slices.Contains(keys, string(api.ByBackend)) {
-		return namedRows{}
+	if slices.Contains(keys, string(api.ByBackendName)) && !slices.Contains(keys, string(api.ByBackend)) {
+		n.hosts = map[binnacle.BackendID]map[binnacle.BackendID]bool{}
 	}
-	return namedRows{names, map[binnacle.BackendID]map[binnacle.BackendID]bool{}}
+	return n
 }
 
 // merging returns a function that reads the rows of a name as one.
 func (n namedRows) merging(read readFunc) readFunc {
-	if len(n.names.Names()) == 0 {
+	if n.hosts == nil || len(n.names.Names()) == 0 {
 		return read
 	}
 	return func(asked tally.Query, edges []time.Time) ([]tally.Tally, error) {
@@ -73,10 +77,16 @@ func (n namedRows) keysOf(steps []tally.Tally) map[binnacle.BackendID]binnacle.B
 	return keys
 }
 
-// describe sets the name and the hosts of a row that has several.
+// describe sets the name of a row's backend, and its hosts if it has several.
 func (n namedRows) describe(row *api.TrafficRow) {
-	if hosts := n.hosts[row.Backend]; hosts != nil {
+	switch hosts := n.hosts[row.Backend]; {
+	case hosts != nil:
 		row.Service = string(row.Backend)
 		row.Hosts = slices.Sorted(maps.Keys(hosts))
+	case row.Backend == "":
+	case n.hasGroups:
+		row.Service = n.names.Of(row.Group).NameOf(row.Backend)
+	default:
+		row.Service = n.names.NameOf(row.Backend)
 	}
 }

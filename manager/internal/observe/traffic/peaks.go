@@ -85,7 +85,7 @@ func (r Reader) peaks(ctx context.Context, q api.TrafficQuery) (api.TrafficPeaks
 	edges, minutesSince := peakEdges(reader, timerange.Later(list.Since, first.Truncate(max(reader.Resolution(first), time.Minute))), list.Until)
 	busiest := map[tally.Key]*api.TrafficPeak{}
 	spread := estimatesOf(reader, &asked, list.Since, list.Until)
-	read := newNamedRows(r.names, q.By).merging(func(asked tally.Query, edges []time.Time) ([]tally.Tally, error) {
+	read := newNamedRows(r.names, q.By, asked.Group).merging(func(asked tally.Query, edges []time.Time) ([]tally.Tally, error) {
 		return reader.ReadSteps(ctx, asked, edges)
 	})
 	for from := 0; from < len(edges)-1; from += peakStepsPerRead {

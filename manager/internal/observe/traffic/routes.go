@@ -180,7 +180,6 @@ func (a API) getTraffic(r *http.Request) (api.TrafficList, error) {
 	hasGroups := namesGroups(list.By)
 	for i := range list.Rows {
 		row := &list.Rows[i]
-		row.Service = cmp.Or(row.Service, a.Names.NameOf(row.Backend))
 		if hasGroups && !row.Rest {
 			row.DisplayName = nameOf(row.Group)
 		}

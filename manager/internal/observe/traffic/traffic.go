@@ -167,7 +167,7 @@ func (r Reader) readRequests(ctx context.Context, q api.TrafficQuery, asked tall
 	if r.directory != nil && slices.Contains(strings.Split(string(q.By), ","), string(api.ByService)) {
 		read = withHeirs(r.directory().Heirs(), read)
 	}
-	named := newNamedRows(r.names, q.By)
+	named := newNamedRows(r.names, q.By, asked.Group)
 	read = named.merging(read)
 	var steps []tally.Tally
 	if q.Top == 0 {

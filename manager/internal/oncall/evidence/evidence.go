@@ -19,6 +19,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/logs/events"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/report/words"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/origin"
 )
 
 const (
@@ -45,7 +46,9 @@ type Sources struct {
 	Metrics  tally.Metrics
 	Requests func(context.Context, api.RequestQuery) (api.RequestList, error)
 	Traces   Traces
-	Events   func(context.Context, events.Filter) ([]api.Event, error)
+	// NameOf names the services in the traces.
+	NameOf origin.Namer
+	Events func(context.Context, events.Filter) ([]api.Event, error)
 }
 
 // Gather reads the evidence of an incident. A store that fails costs only its part, and adds a warning.

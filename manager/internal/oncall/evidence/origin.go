@@ -51,7 +51,7 @@ type Inquiry struct {
 
 // Origins answers an inquiry from the newest traces. It also returns the time of the newest harmed request.
 func (s Sources) Origins(ctx context.Context, in Inquiry, now time.Time) (found []api.IncidentOrigin, newest time.Time, err error) {
-	r := sampler{traces: s.Traces, until: now.Add(-origin.SpansWithin), size: max(sampleSize/len(in.Harms), 2*origin.MinTraces)}
+	r := sampler{traces: s.Traces, nameOf: s.NameOf, until: now.Add(-origin.SpansWithin), size: max(sampleSize/len(in.Harms), 2*origin.MinTraces)}
 	var sample origin.Sample
 	for _, h := range in.Harms {
 		harmed := r.read(ctx, h, timerange.Later(in.Since, now.Add(-recently)), r.until)
@@ -85,6 +85,7 @@ func byStart(a, b *origin.Request) int { return a.Start().Compare(b.Start()) }
 // A sampler reads requests that had ended at until. After an error it reads nothing.
 type sampler struct {
 	traces Traces
+	nameOf origin.Namer
 	until  time.Time
 	size   int
 	err    error
@@ -103,7 +104,7 @@ func (s *sampler) read(ctx context.Context, h Harm, since, until time.Time) []*o
 		if isUnderWay || isOfOtherBackend {
 			return true
 		}
-		switch r := origin.Read(td, k); {
+		switch r := origin.Read(td, k, s.nameOf); {
 		case r == nil, h.CallStatus != 0 && !r.Got(h.CallStatus), h.NoCallStatus && r.FailedOnlyByStatus():
 		case r.Whole():
 			whole = append(whole, r)
@@ -120,7 +121,7 @@ func (s Sources) wholeExamples(ctx context.Context, q api.RequestQuery, in *api.
 	q.Until, q.Limit = cmp.Or(q.Until, time.Now().Add(-origin.SpansWithin)), scanned
 	unseen := slices.Clone(in.Origins)
 	err = s.Traces.Scan(ctx, q, func(k api.KeptRequest, td ptrace.Traces) bool {
-		r, before := origin.Read(td, k), len(unseen)
+		r, before := origin.Read(td, k, s.NameOf), len(unseen)
 		if r == nil || !r.Whole() {
 			return true
 		}
@@ -155,7 +156,7 @@ func (s Sources) Illustrate(ctx context.Context, d *api.IncidentDetail) {
 			d.Warnings = append(d.Warnings, clip("The traces could not be read: "+err.Error()))
 			return
 		}
-		r := origin.Read(td, k)
+		r := origin.Read(td, k, s.NameOf)
 		if r == nil {
 			continue
 		}

@@ -100,7 +100,7 @@ func (t Table) deciding(g binnacle.Group, x Exposure) (marks []Mark) {
 	for _, backend := range lacks {
 		var found Mark
 		for _, p := range t.byGroup[g] {
-			if p.fits(x.Method, shape) && (p.Backend == "" || t.Means(p.Backend, backend)) {
+			if p.fits(x.Method, shape) && (p.Backend == "" || t.Means(g, p.Backend, backend)) {
 				found = p.Mark
 				break
 			}
@@ -110,9 +110,10 @@ func (t Table) deciding(g binnacle.Group, x Exposure) (marks []Mark) {
 	return marks
 }
 
-// Means reports whether the backend of a mark stands for a host: it is its name, or its address with or without a port.
-func (t Table) Means(typed string, id binnacle.BackendID) bool {
+// Means reports whether the backend of a group's mark stands for a host: it is its name, or its address with or without a port.
+func (t Table) Means(g binnacle.Group, typed string, id binnacle.BackendID) bool {
 	host, _ := id.Split()
 	isAddress := strings.EqualFold(typed, string(id)) || strings.EqualFold(typed, host)
-	return id != "" && (isAddress || strings.EqualFold(typed, t.names.NameOf(id)))
+	isName := backendnames.Selects(strings.ToLower(typed), strings.ToLower(t.names.Of(g).NameOf(id)))
+	return id != "" && (isAddress || isName)
 }

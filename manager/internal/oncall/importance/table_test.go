@@ -27,7 +27,7 @@ func TestJudge(t *testing.T) {
 		}
 		marks = append(marks, mark)
 	}
-	names, err := backendnames.Open(t.Context(), statetest.Memory(t), testkit.Log(t))
+	names, err := backendnames.Open(t.Context(), statetest.Memory(t), nil, testkit.Log(t))
 	if err != nil {
 		t.Fatal(err)
 	}

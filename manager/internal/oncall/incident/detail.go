@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/identity"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/evidence"
 )
@@ -46,5 +47,8 @@ func (w *Watcher) Detail(ctx context.Context, id string) (d api.IncidentDetail, 
 }
 
 func (w *Watcher) sources() evidence.Sources {
-	return evidence.Sources{Metrics: w.o.Traffic, Requests: w.o.Requests, Traces: w.o.Traces, Events: w.o.Events.List}
+	nameOf := func(environment string, backend identity.Service) string {
+		return w.o.Names().Backends.NameOfService(environment, backend)
+	}
+	return evidence.Sources{Metrics: w.o.Traffic, Requests: w.o.Requests, Traces: w.o.Traces, NameOf: nameOf, Events: w.o.Events.List}
 }

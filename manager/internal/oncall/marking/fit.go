@@ -26,7 +26,7 @@ type describer struct {
 	services  services.Directory
 	endpoints func() map[binnacle.Group][]api.IncidentEndpoint
 	backends  func() []string
-	means     func(typed string, id binnacle.BackendID) bool
+	means     func(g binnacle.Group, typed string, id binnacle.BackendID) bool
 	names     *backendnames.Directory
 }
 
@@ -55,7 +55,7 @@ func (d describer) describe(r record) api.Mark {
 	if len(fitting) == 0 {
 		m.Warnings = append(m.Warnings, "It fits no endpoint that "+d.services.Describe(r.Group)+" is known to have."+d.suggest(r))
 	}
-	isMeant := func(id string) bool { return d.means(r.Backend, binnacle.BackendID(id)) }
+	isMeant := func(id string) bool { return d.means(r.Group, r.Backend, binnacle.BackendID(id)) }
 	if r.Backend != "" && !slices.ContainsFunc(d.backends(), isMeant) {
 		m.Warnings = append(m.Warnings, d.whyNoBackend(r.Backend))
 	}

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -146,4 +147,28 @@ func (s *Store) put(ctx context.Context, r record) error {
 		stored = nil
 	}
 	return s.stored.Put(ctx, "the mark of "+r.Subject()+" in "+s.o.Services().Describe(r.Group), r.key(), r.Group, stored)
+}
+
+// RenameBackend implements backendnames.Follower. A mark that the new name has already stays as it is.
+func (s *Store) RenameBackend(ctx context.Context, from, to string) (moved []string, _ error) {
+	err := s.stored.Rewrite(ctx, func(present map[string]record) (map[string]*record, error) {
+		changes := map[string]*record{}
+		for _, key := range slices.Sorted(maps.Keys(present)) {
+			r := present[key]
+			if !strings.EqualFold(r.Backend, from) {
+				continue
+			}
+			changes[key] = nil
+			r.Backend = to
+			if _, exists := present[r.key()]; !exists || r.key() == key {
+				changes[r.key()] = &r
+				moved = append(moved, "the mark of "+r.Subject())
+			}
+		}
+		return changes, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return moved, nil
 }

@@ -27,7 +27,7 @@ func calleesOf(id binnacle.BackendID, addresses []binnacle.BackendID) (all []cal
 // fitsBackends reports whether a matcher fits all backends of a subject. Of a host whose ports a stock KrakenD counts as
 // one, it must fit each port that may be to blame.
 func (s *Set) fitsBackends(m *matcher, sub *Subject) bool {
-	names := s.names.Backends
+	names := s.names.Backends.Of(sub.groups...)
 	var callees []callee
 	for _, text := range s.label(sub, labelBackend) {
 		id := binnacle.BackendID(text)
@@ -71,7 +71,7 @@ func (m *matcher) namesCallee(names *backendnames.Directory, c callee) bool {
 	if id := binnacle.BackendID(typed); id == c.address || id == backendnames.HostOf(c.counted) {
 		return true
 	}
-	return !isHost && names.NameOf(c.address) == typed && names.IsName(typed)
+	return !isHost && backendnames.Selects(typed, names.NameOf(c.address)) && names.IsName(typed)
 }
 
 // problemOfBackend returns "" if a matcher names a backend that is known.
@@ -83,7 +83,9 @@ func (c *check) problemOfBackend(m *matcher) string {
 		id := binnacle.BackendID(text)
 		callees = append(callees, calleesOf(id, names.Ports(id))...)
 	}
-	isNamed := func(one callee) bool { return m.namesCallee(names, one) }
+	isNamed := func(one callee) bool { // A name may hold only in some groups.
+		return m.namesCallee(names, one) || m.isLiteral() && slices.Contains(names.HostsOf(m.Value), one.address)
+	}
 	offered := slices.Compact(slices.Sorted(slices.Values(slices.Concat(known, names.Names()))))
 	if problem := unlessNamed(callees, isNamed, "backend", offered); problem != "" {
 		return problem

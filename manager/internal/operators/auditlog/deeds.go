@@ -50,6 +50,7 @@ var deeds = map[string]deed{
 	"DELETE /v1/senders/clear-text":             {"forbid", "forbade", "tokens in clear text from public addresses"},
 	"PUT /v1/backend-names/{name}":              {"set", "set", "[a backend name]"},
 	"DELETE /v1/backend-names/{name}":           {"remove", "removed", "[a backend name]"},
+	"DELETE /v1/backend-deploys/{id}":           {"remove", "removed", "the record of a backend's deploy"},
 	"POST /v1/backend-deploys":                  {"record", "recorded", "the deploy of a backend"},
 	"POST /v1/deploys/{id}/dismiss":             {"dismiss", "dismissed", "the warning about [a deploy]"},
 

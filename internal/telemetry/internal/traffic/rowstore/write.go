@@ -225,9 +225,10 @@ func (w *Writer) findProcess() (*process, error) {
 				return nil, err
 			}
 		}
-		// A sender whose role changes gets another process, so that its earlier counts stay in their group.
+		// A sender whose role or name changes gets another process, so that its earlier counts stay where they are.
 		becomesGateway := known.isService() && !w.Service
-		if known.Group == w.Group && !becomesGateway && !w.setsClockBack(known) {
+		isInPlace := known.Group == w.Group && known.Node == w.Node
+		if isInPlace && !becomesGateway && !w.setsClockBack(known) {
 			return known, nil
 		}
 	}

@@ -56,18 +56,27 @@ func (e *episode) startSlack() time.Duration {
 	return max((e.figures.blur-tally.Step)/2, harm.ExportInterval) + harm.Tick
 }
 
-// backendDeployBefore returns the zero value if there is none.
-func (m *maker) backendDeployBefore(g binnacle.Group, e *episode) api.BackendDeploy {
+// backendDeployBefore returns the zero value if there is none. A record that traces have not shown may be of a version
+// that crashes at its start, or of one that never ran. So a real deploy shortly before the harm outweighs it.
+func (m *maker) backendDeployBefore(g binnacle.Group, e *episode) (found api.BackendDeploy) {
+	const outweighsWithin = 10 * time.Minute
+
 	for _, d := range slices.Backward(m.BackendDeploys) {
-		if e.Since.Sub(d.Started) > deployedWithin {
+		age := e.Since.Sub(d.Started)
+		if age > deployedWithin || found.ID != 0 && age > outweighsWithin {
 			break
 		}
 		surelyBefore := earliestOf(d).Add(-e.startSlack())
-		if d.Group == g && !e.Since.Before(surelyBefore) && m.isOwnDeploy(e, d) && !m.hadSameHarm(g, e, surelyBefore) {
+		mayHaveHarmed := d.Group == g && d.Traces != api.TracesMissing && !e.Since.Before(surelyBefore)
+		switch {
+		case !mayHaveHarmed || !m.isOwnDeploy(e, d) || m.hadSameHarm(g, e, surelyBefore):
+		case d.Traces != api.TracesAwaited:
 			return d
+		case found.ID == 0:
+			found = d
 		}
 	}
-	return api.BackendDeploy{}
+	return found
 }
 
 // hadSameHarm reports whether a group has had the harm of an episode in the hour before a time.
@@ -88,7 +97,9 @@ func earliestOf(d api.BackendDeploy) time.Time {
 
 // isOwnDeploy reports whether a deploy is of a backend that an episode blames, or of its origin.
 func (m *maker) isOwnDeploy(e *episode, d api.BackendDeploy) bool {
-	isBlamed := func(b binnacle.BackendID) bool { return backenddeploys.IsOf(d, b, e.Endpoints, m.Names.Backends) }
+	isBlamed := func(b binnacle.BackendID) bool {
+		return backenddeploys.IsOf(d, b, e.Endpoints, m.Names.Backends.Of(d.Group))
+	}
 	isOrigin := func(o api.IncidentOrigin) bool {
 		isEntry := len(o.Path) > 0 && o.Path[0] == d.Backend
 		return isEntry || o.Service == d.Backend || o.Call == d.Backend

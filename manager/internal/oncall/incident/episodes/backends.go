@@ -11,9 +11,10 @@ import (
 
 // blamesServiceOf reports whether a finding blames a backend of an episode, or another host of the same name.
 func (m *maker) blamesServiceOf(e *episode, f *harm.Finding) bool {
+	names := m.Names.Backends.Of(harm.Cluster{*f}.Groups()...)
 	return e.blames(f) || slices.ContainsFunc(f.Backends, func(h harm.Hit) bool {
-		name := m.Names.Backends.NameOf(h.Backend)
-		return name != "" && slices.ContainsFunc(e.blamed, func(own binnacle.BackendID) bool { return m.Names.Backends.NameOf(own) == name })
+		name := names.NameOf(h.Backend)
+		return name != "" && slices.ContainsFunc(e.blamed, func(own binnacle.BackendID) bool { return names.NameOf(own) == name })
 	})
 }
 
@@ -25,17 +26,18 @@ func (m *maker) blamedAddress(e *episode, findings harm.Cluster) binnacle.Backen
 			e.failedAt = harm.Union(e.failedAt, []binnacle.BackendID{address})
 		}
 	}
+	names := m.Names.Backends.Of(findings.Groups()...)
 	backends := findings.Deciding().Backends()
-	if len(backends) != 1 || len(m.Names.Backends.Ports(backends[0])) < 2 {
+	if len(backends) != 1 || len(names.Ports(backends[0])) < 2 {
 		return ""
 	}
 	host := backends[0]
 	failedAt := slices.DeleteFunc(slices.Clone(e.failedAt), func(address binnacle.BackendID) bool {
-		return !slices.Contains(m.Names.Backends.Ports(host), address)
+		return !slices.Contains(names.Ports(host), address)
 	})
 	var blamed []binnacle.BackendID
 	for _, at := range findings.Endpoints() {
-		ports := m.Names.Backends.TracedPorts(host, at.Route)
+		ports := names.TracedPorts(host, at.Route)
 		// Only its failed calls can tell the ports of one endpoint apart.
 		if len(ports) > 1 && len(failedAt) == 1 && slices.Contains(ports, failedAt[0]) {
 			ports = failedAt

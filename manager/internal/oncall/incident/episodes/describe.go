@@ -24,7 +24,7 @@ const (
 func (m *maker) describe(in *Incident, e *episode) {
 	var got history.Record
 	findings := e.leadByReason()
-	names := m.Names
+	names := m.Names.In(in.Group)
 	names.Address = m.blamedAddress(e, findings)
 	got.Incident, got.Wording, got.Size = wording.Describe(findings, names, m.Agents[in.Serial])
 	m.takeTracedCause(e, findings.Lead(), names, &got)

@@ -10,6 +10,12 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 )
 
+// In returns the names that hold in some groups.
+func (n Names) In(groups ...binnacle.Group) Names {
+	n.Backends = n.Backends.Of(groups...)
+	return n
+}
+
 // withAddress returns some backends with the port that is to blame, if that is known.
 func (n Names) withAddress(backends []binnacle.BackendID) []binnacle.BackendID {
 	if n.Address != "" && len(backends) == 1 && backends[0] == backendnames.HostOf(n.Address) {

@@ -40,6 +40,7 @@ func Describe(all harm.Cluster, n Names, agent string) (api.Incident, Parts, har
 	// A backend can have many hosts, but the record must stay small.
 	const maxBackendsListed = 10 * harm.MaxListed
 
+	n = n.In(all.Groups()...)
 	lead, c := all.Lead(), all.Deciding()
 	endpoints := c.Endpoints()
 	in := api.Incident{Kind: lead.Kind(), Severity: api.Warning, Groups: all.Groups(), Backends: c.Backends(), Nodes: c.Nodes(), EndpointCount: len(endpoints)}

@@ -77,6 +77,7 @@ func UsualShare(m *failures.Result, kind api.HarmKind) string {
 // The first export of some harm also has the requests before it. So a share that this can have diluted is taken from
 // the later exports, and is only a lower bound until there are some.
 func (n Names) SetMeasured(w *Parts, in *api.Incident, m *failures.Result, consumers int) {
+	n = n.In(in.Groups...)
 	share := quantity(m.Share)
 	w.Harmed, w.Of = 0, 0
 	switch {

@@ -21,6 +21,7 @@ type Failures struct {
 
 // DescribeFailures gives some failures the brief and the sentence of an incident. in has their times and groups.
 func (n Names) DescribeFailures(in api.Incident, f Failures) api.Incident {
+	n = n.In(in.Groups...)
 	n.SeveralGroups = true // The alert is of no incident, so nothing else names the service.
 	var lead harm.Finding
 	var backends []binnacle.BackendID
