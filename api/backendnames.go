@@ -29,8 +29,8 @@ type NamedHost struct {
 	// Host stands for all its ports if it has none.
 	Host   binnacle.BackendID `json:"host"`
 	Source NameSource         `json:"source"`
-	// OnlyIn names the services whose traces give it this name, if those of others do not.
-	OnlyIn []string `json:"only_in,omitempty"`
+	// OnlyIn names the services whose traces give it this name, such as "shop (staging)", if those of others do not.
+	OnlyIn string `json:"only_in,omitempty"`
 	// TracedName is the name that traces give to the host, if the team has given another.
 	TracedName string `json:"traced_name,omitempty"`
 	// CountedAs is the host without its port, if a stock KrakenD counts its calls.

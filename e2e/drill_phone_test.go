@@ -206,10 +206,12 @@ func TestDrillPhone(t *testing.T) {
 
 	p.clickOn(".brand")
 	p.wait("the overview lists the heartbeat", shows("setup-list", "--alert-heartbeat-url-file")+" && "+settled)
+	p.click("open-setup")
 	p.clickOn(testid("setup-heartbeat") + " summary")
 	p.accessible("the overview")
 	p.picture("setup")
 	p.click("dismiss-heartbeat")
+	p.confirm("setup restore heartbeat")
 	p.wait("the step is gone", `document.querySelector('[data-testid="setup-heartbeat"]') === null`)
 
 	for _, view := range []string{"/", "/traffic", "/nodes", "/incidents", "/requests", "/config/shop/edit", "/audit"} {

@@ -51,7 +51,7 @@ func checkPage(t *testing.T, c *cluster, b *backends) {
 	visible(`[data-testid="sentence"]`)
 	// raw reads the number behind what a person sees.
 	raw := func(selector string) (float64, error) {
-		v, err := chromedp.Run(ctx, chromedp.Evaluate[string](fmt.Sprintf("document.querySelector(%q)?.dataset.value ?? ''", selector)))
+		v, err := chromedp.Run(ctx, chromedp.Evaluate[string](fmt.Sprintf("(d => d?.value ?? d?.count ?? '')(document.querySelector(%q)?.dataset)", selector)))
 		if err != nil {
 			return 0, err
 		}
@@ -66,7 +66,7 @@ func checkPage(t *testing.T, c *cluster, b *backends) {
 			return err
 		}
 		for _, n := range nodes {
-			sel := fmt.Sprintf(`[data-testid="node-row-%s"] [data-col="requests"]`, n.ID)
+			sel := fmt.Sprintf(`[data-testid="map-node-%s"]`, n.ID)
 			got, err := raw(sel)
 			if err != nil {
 				return err
@@ -82,7 +82,7 @@ func checkPage(t *testing.T, c *cluster, b *backends) {
 		byID := map[binnacle.BackendID]*api.Activity{}
 		for _, x := range list {
 			byID[x.ID] = x.Activity
-			got, err := raw(fmt.Sprintf(`[data-testid="backend-row-%s"] [data-col="requests"]`, x.ID))
+			got, err := raw(fmt.Sprintf(`[data-testid="map-backend-%s"]`, x.ID))
 			if err != nil {
 				return err
 			}

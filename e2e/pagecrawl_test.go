@@ -43,7 +43,9 @@ func TestThePageAgreesWithItselfAndTheClients(t *testing.T) {
 		{"a count leads to its requests", func(p *tab) { followCounts(p, views) }},
 		{"an export agrees with its table", func(p *tab) { compareExports(p, withTables) }},
 		{"a figure agrees with the log", func(p *tab) { s.compareFigures(p, views) }},
+		{"the map agrees with the log", s.checkMap},
 		{"a link keeps its scope", checkScope},
+		{"a view shows its scope", checkPickers},
 		{"a table fits the screen", func(p *tab) { checkWidths(p, withTables) }},
 	} {
 		t.Run(check.name, func(sub *testing.T) {

@@ -67,6 +67,7 @@ func TestAlertsAreSetUpInTheBrowser(t *testing.T) {
 			p := newTab(t, browser(t, 1280, 900), c)
 			p.do(chromedp.EmulateViewport(width, 900))
 
+			p.click("open-setup")
 			p.click("form-receiver")
 			p.typeInto("receiver-url", box.URL+chat)
 			p.wait("the form recognizes Discord", shows("receiver-help", "Integrations and Webhooks"))

@@ -214,7 +214,7 @@ func checkViews(p *tab, c *cluster, b *backends, ids map[string]string, rollout 
 		shows string
 	}{
 		{"/", `document.querySelectorAll('[data-testid^="chart-"] canvas').length === 3 && document.querySelectorAll('.exemplar').length > 0 && ` +
-			`['endpoint', 'backend', 'node'].every(by => document.querySelector('[data-testid^=' + by + '-row-] .spark'))`},
+			`['endpoint-row-', 'map-node-', 'map-backend-'].every(id => document.querySelector('[data-testid^=' + id + ']'))`},
 		{"/traffic?by=endpoint&chart=requests&not_status=4xx&endpoint=" + url.QueryEscape(hostile), shows("legend", "<img src=x") + " && " + shows("correct", "route")},
 		{"/endpoints?compare=previous", shows("endpoint-row-GET /failing/{id}", "unknown")},
 		{"/endpoint?method=GET&route=/failing/{id}", shows("reason-row-backend_status", "status 500")},

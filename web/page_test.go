@@ -70,7 +70,7 @@ func startAPI(t *testing.T, overview func() api.Overview) *fakeAPI {
 			"exemplars":    []any{map[string]any{"labels": map[string]string{"trace_id": "abcd"}, "value": "0.5", "timestamp": at}},
 		}}})
 	})
-	for _, path := range []string{"/v1/senders", "/v1/services", "/v1/traffic/differences", "/v1/alerts", "/v1/setup", "/v1/backend-names", "/v1/headline", "/v1/consumers", "/v1/reasons", "/v1/groups", "/v1/incidents", "/v1/nodes/{id}/logs"} {
+	for _, path := range []string{"/v1/senders", "/v1/services", "/v1/traffic/differences", "/v1/alerts", "/v1/setup", "/v1/backend-names", "/v1/dependencies", "/v1/headline", "/v1/consumers", "/v1/reasons", "/v1/groups", "/v1/incidents", "/v1/nodes/{id}/logs"} {
 		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, _ *http.Request) { writeTestJSON(w, struct{}{}) })
 	}
 	f.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -148,7 +148,7 @@ func (f *fakeAPI) stream(w http.ResponseWriter, r *http.Request) {
 // traffic answers each query with one row, in the first step of its range.
 func traffic(w http.ResponseWriter, r *http.Request) {
 	row := api.TrafficRow{
-		Node: "n-1", Backend: "billing.internal:8080", Route: hostile, Requests: 1234567, Latency: &api.Latency{P50: 0.004, P95: 0.02, P99: 0.11},
+		Group: hostile, Node: "n-1", Backend: "billing.internal:8080", Route: hostile, Requests: 1234567, Latency: &api.Latency{P50: 0.004, P95: 0.02, P99: 0.11},
 		Time: time.Now().Add(-15 * time.Minute).Truncate(time.Minute), Reasons: []api.ReasonCount{{Reason: api.Reason{Reason: "dns", Kind: "failed", Text: hostile}, Count: 321}},
 	}
 	writeTestJSON(w, api.TrafficList{By: api.ActivityBy(r.FormValue("by")), Since: row.Time, Until: row.Time.Add(15 * time.Minute), Step: 10, Rows: []api.TrafficRow{row}, Total: &row})
@@ -282,8 +282,8 @@ func TestOverviewInBrowser(t *testing.T) {
 		return eval[string](p, fmt.Sprintf(`document.querySelector('[data-testid="%s"] [data-col="%s"]').dataset.value`, row, col))
 	}
 	for _, tt := range []struct{ what, got, want string }{
-		{"requests of the node", value("node-row-n-1", "requests"), "1234567"},
-		{"failed calls of the backend", value("backend-row-billing.internal:8080", "failed"), "321"},
+		{"requests of the node", eval[string](p, `document.querySelector('[data-testid="map-node-n-1"]').dataset.count`), "1234567"},
+		{"failed calls of the backend", value("map-backend-billing.internal:8080", "failed"), "321"},
 		{"requests of the cluster", eval[string](p, `document.querySelector('[data-testid="tile-requests"]').dataset.value`), "1234567"},
 		{"the sentence", eval[string](p, `document.querySelector('[data-testid="sentence"]').textContent.split('.')[0]`), "2 things need attention"},
 	} {
@@ -299,7 +299,7 @@ func TestOverviewInBrowser(t *testing.T) {
 		if title := eval[string](p, `document.title`); title != "Binnacle" {
 			t.Errorf("title %q; want Binnacle", title)
 		}
-		if got := eval[string](p, `document.querySelector('[data-testid="node-row-n-1"] [data-col="name"]').textContent`); got != hostile+"managed" {
+		if got := eval[string](p, `document.querySelector('[data-testid="map-node-n-1"] .name').textContent.trim()`); got != hostile {
 			t.Errorf("the name reads %q; want %q", got, hostile)
 		}
 	})
@@ -352,7 +352,9 @@ func TestOverviewInBrowser(t *testing.T) {
 	})
 
 	t.Run("links move without loading, and each view survives a reload", func(t *testing.T) {
-		eval[chromedp.Void](p, `window.stayed = true; document.querySelector('[data-testid="node-row-n-2"] [data-col="group"]').click()`)
+		eval[chromedp.Void](p, `window.stayed = true; document.querySelector('[data-testid="map-node-n-2"]').click()`)
+		p.wait("the node's traffic is there", `document.querySelector('.card a[href^="/nodes/n-2"]') !== null`)
+		eval[chromedp.Void](p, `document.querySelector('.card a[href^="/nodes/n-2"]').click()`)
 		p.wait("the node's page is there", `location.pathname === '/nodes/n-2' && document.querySelector('h1').textContent === 'gw-2'`)
 		if !eval[bool](p, `window.stayed === true`) {
 			t.Error("the page was loaded again")
@@ -453,7 +455,7 @@ func TestManagerAway(t *testing.T) {
 	p.wait("the page is drawn", drawn)
 	f.setAway(true)
 	p.wait("the page says why its data are old", `document.querySelector('[data-testid="stale"]')?.textContent.includes('manager is stopping') === true`)
-	if !eval[bool](p, drawn+` && document.querySelector('[data-testid="node-row-n-1"]') !== null`) {
+	if !eval[bool](p, drawn+` && document.querySelector('[data-testid="map-node-n-1"]') !== null`) {
 		t.Error("the last data are gone; want them greyed")
 	}
 	f.setAway(false)

@@ -49,8 +49,8 @@ func printBackendNames(w io.Writer, names []api.BackendName) {
 
 func noteOnHost(h api.NamedHost) string {
 	var notes []string
-	if h.OnlyIn != nil {
-		notes = append(notes, "only in "+words.And(h.OnlyIn))
+	if h.OnlyIn != "" {
+		notes = append(notes, "only in "+h.OnlyIn)
 	}
 	if h.TracedName != "" {
 		notes = append(notes, "traces call it "+h.TracedName)

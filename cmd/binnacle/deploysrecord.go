@@ -55,13 +55,13 @@ A backend that sends traces with a service.version needs no record, unless you w
 
 func newDeploysUnrecord(conn *connection) *cobra.Command {
 	return &cobra.Command{
-		Use: "unrecord ID", Short: "Remove the record of a backend's deploy", Args: exactArgs(1),
+		Use: "unrecord NUMBER", Short: "Remove the record of a backend's deploy", Args: exactArgs(1),
 		Long: `Use this if a pipeline has recorded a deploy that did not happen. "binnacle deploys --backends" lists the ids.
 A deploy that traces have shown stays, without its link.`,
 		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
 			id, err := strconv.ParseUint(args[0], 10, 64)
 			if err != nil {
-				return usageError{fmt.Errorf("ID %.40q: want a number, as `binnacle deploys --backends` lists them", args[0])}
+				return usageError{fmt.Errorf("%.40q is not the number of a deploy: `binnacle deploys --backends` lists them", args[0])}
 			}
 			if err := c.RemoveBackendDeploy(ctx, id); err != nil {
 				return err

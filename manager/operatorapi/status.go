@@ -5,6 +5,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting/notify"
 	"github.com/binnacle-project/binnacle/manager/internal/fleet/overview"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/dependencies"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/deploys"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/requests"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/alerts"
@@ -45,6 +46,9 @@ func (a *API) AddStatus(s Status) overview.API {
 		requests.API{
 			TraceStore: a.TraceStore, Declarations: a.Senders.Groups, Catalog: a.catalog, Fleet: a.Senders.Fleet, UserHeader: a.UserHeader,
 			Retention: a.TraceRetention, Traffic: a.counts.Read, Incidents: s.Incidents,
+		}.Feature(),
+		dependencies.API{
+			Traces: requests.Scanner{Store: a.TraceStore, Declarations: a.Senders.Groups}, Traffic: a.counts.Read, Names: a.BackendNames,
 		}.Feature(),
 		alerts.API{List: s.List, Notifier: s.Notifier}.Feature(),
 		incident.API{Incidents: s.Incidents, Marked: marked}.Feature(),

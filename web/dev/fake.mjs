@@ -186,7 +186,7 @@ function makeTraffic(scene, { nodes, backends }, params) {
   const until = Math.floor((Date.parse(params.get("until")) || Date.now()) / 10_000) * 10;
   const since = params.has("until") ? Date.parse(params.get("since")) / 1000 : until - Number.parseInt(params.get("since"));
   const step = Number.parseInt(params.get("step") ?? "0");
-  const values = { node: nodes.map((n) => ({ node: n.id })), backend: backends.map((b) => ({ backend: b.id })), endpoint: backends.map((b) => ({ method: "GET", route: b.endpoints[0] })) };
+  const values = { node: nodes.map((n) => ({ node: n.id, group: n.group })), backend: backends.map((b) => ({ backend: b.id, group: "default" })), endpoint: backends.map((b) => ({ method: "GET", route: b.endpoints[0] })) };
   const keys = (params.get("by") ?? "").replace("backend_name", "backend").split(",").reduce((all, by) => all.flatMap((k) => (values[by] ?? [{}]).map((v) => ({ ...k, ...v }))), [{}]);
   const isSelected = (k) => Object.entries({ node: k.node, backend: k.backend, route: k.route && `GET ${k.route}` }).every(([name, value]) => !value || !params.has(name) || params.getAll(name).includes(value));
   const listed = step ? keys.filter(isSelected).slice(0, params.get("top") ?? undefined) : keys;
@@ -257,6 +257,7 @@ export function makeFake({ scene: sceneName = process.env.SCENE ?? "demo" }) {
       case "/v1/traffic/differences":
       case "/v1/alerts":
       case "/v1/backend-names":
+      case "/v1/dependencies":
       case "/v1/setup":
       case "/v1/headline":
       case "/v1/consumers":

@@ -56,3 +56,6 @@ export const mayReadConsumers = (me: Me | undefined, groups?: Values): boolean =
 
 /** Whether nobody is logged in. */
 export const anonymous = (me: Me | undefined): boolean => !me || me.name === "" || me.name === "anonymous";
+
+/** The graph behind the backends is not divided by groups. No group is called "*". */
+export const mayReadAllTraces = (me: Me | undefined): boolean => may(me, "operator", "traces:read", "*");

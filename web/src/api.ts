@@ -984,6 +984,33 @@ export interface DeclarationRequest {
   position?: string;
 }
 
+/** Dependency is a call behind a backend that a sample of traces shows. It has no rate. */
+export interface Dependency {
+  /** `group` and `backend` are those of the gateway's call, as the counts have them. */
+  group?: string;
+  /** `group` and `backend` are those of the gateway's call, as the counts have them. */
+  backend: string;
+  /** `from` is the calling service. It is empty for the backend itself. */
+  from?: string;
+  /** `to` is a service, or else a kind of call such as "PostgreSQL". `address` is then where that went, if spans say so. */
+  to: string;
+  /** `to` is a service, or else a kind of call such as "PostgreSQL". `address` is then where that went, if spans say so. */
+  address?: string;
+  /** `traces` counts those of the `examined` traces that have the call. `trace_id` is one of them. */
+  traces: number;
+  /** `traces` counts those of the `examined` traces that have the call. `trace_id` is one of them. */
+  examined: number;
+  /** `traces` counts those of the `examined` traces that have the call. `trace_id` is one of them. */
+  trace_id: string;
+}
+
+/** DependencyList answers GET /v1/dependencies. */
+export interface DependencyList {
+  items: Dependency[] | null;
+  /** `unexamined` counts the named backends whose traces were not read. */
+  unexamined?: number;
+}
+
 /** Deploy is a change of unmanaged gateways that their exports have shown. */
 export interface Deploy {
   /** `id` is that of the event that marks it. The data of that event lacks it. */
@@ -2338,8 +2365,8 @@ export interface NamedHost {
   /** `host` stands for all its ports if it has none. */
   host: string;
   source: NameSource;
-  /** `only_in` names the services whose traces give it this name, if those of others do not. */
-  only_in?: string[];
+  /** `only_in` names the services whose traces give it this name, such as "shop (staging)", if those of others do not. */
+  only_in?: string;
   /** `traced_name` is the name that traces give to the host, if the team has given another. */
   traced_name?: string;
   /** `counted_as` is the host without its port, if a stock KrakenD counts its calls. */

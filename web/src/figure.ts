@@ -41,7 +41,9 @@ export function figure(unit: Unit, value: number | null | undefined, doubt?: Cer
 export const unknown = (unit: Unit): Figure => ({ unit, value: undefined, doubt: "unknown" });
 
 export function range(unit: Unit, value: number | undefined, min: number | undefined, max: number | undefined): Figure {
-  return min === max ? figure(unit, value) : { unit, value, doubt: "range", min, max };
+  if (min === max) return figure(unit, value);
+  const within = value === undefined ? value : Math.min(Math.max(value, min ?? 0), max ?? Infinity);
+  return { unit, value: within, doubt: "range", min, max };
 }
 
 export type Quantile = "p50" | "p95" | "p99";
@@ -79,14 +81,14 @@ function boundsOf(f: Figure, value: number): [number, number] {
 
 /** How much a figure has grown. Of ranges, it is an estimate, and there is none if they overlap. */
 export function changeOf(now: Figure, before: Figure): Figure {
-  const unit: Unit = { name: "", write: (n) => signed(n, now.unit) };
+  const unit: Unit = { name: now.unit.name, write: (n) => signed(n, now.unit) };
   if (now.doubt === "unknown" || before.doubt === "unknown") return unknown(unit);
   if (now.value === undefined || before.value === undefined) return figure(unit, undefined);
 
   const difference = now.value - before.value;
   if (now.doubt !== "range" && before.doubt !== "range") {
     const base = before.value;
-    const withShare: Unit = { name: "", write: (n) => unit.write(n) + relative(n, base) };
+    const withShare: Unit = { name: unit.name, write: (n) => unit.write(n) + relative(n, base) };
     return figure(withShare, difference, Boolean(now.doubt ?? before.doubt) && "about");
   }
   const [nowMin, nowMax] = boundsOf(now, now.value);

@@ -25,7 +25,7 @@ export function page(path: string, o?: Overview, now = NOW, me?: Me, data: Recor
 /** The data of a view whose chart and tables all got one list. Its first row is the total, unless it has one. */
 export function answered(path: string, list: TrafficList): Record<string, unknown> {
   const question = questionOf(parseRoute(path));
-  return { [answerNeed(question).path]: { question, course: { step: 10, total: list.rows?.[0], ...list }, tables: question.tables.map(() => list) } };
+  return { [answerNeed(question).path]: { question, course: { step: 10, total: list.rows?.[0], ...list }, tables: question.tables.map(() => list), map: { gateways: list, backends: list } } };
 }
 
 /** The tag that has a test id, with its attributes. */

@@ -142,7 +142,18 @@ export class Live {
     this.#tries = 0;
     this.#open();
     this.#follow();
-    this.#whoAmI().catch(() => undefined); // the stream tells what is wrong
+    void this.#learnVisitor(this.#abort.signal);
+  }
+
+  /** Asks until it has an answer, because the views depend on the visitor's rights. The stream tells what is wrong. */
+  async #learnVisitor(signal: AbortSignal): Promise<void> {
+    for (let tries = 0; !signal.aborted; tries++) {
+      try {
+        return await this.#whoAmI();
+      } catch {
+        await new Promise((wake) => setTimeout(wake, retryDelay(tries, Math.random())));
+      }
+    }
   }
 
   // The stream of overviews.

@@ -11,6 +11,7 @@ import "./styles/tokens.css";
 import "./styles/page.css";
 import "./styles/form.css";
 import "./styles/overview.css";
+import "./styles/map.css";
 import "./styles/silences.css";
 
 const root = document.getElementById("app");

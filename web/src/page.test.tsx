@@ -33,15 +33,14 @@ describe("overview", () => {
       },
     },
   );
-  const html = page("/", o, NOW, undefined, answered("/", { ...traffic(trafficRow({ node: "n-1", backend: "billing:8080", requests: 1200, reasons: [reason("dns", 1034)] })), total: trafficRow({ requests: 2000 }) }));
+  const html = page("/", o, NOW, undefined, answered("/", { ...traffic(trafficRow({ group: "default", node: "n-1", backend: "billing:8080", requests: 1200, reasons: [reason("dns", 1034)] })), total: trafficRow({ requests: 2000 }) }));
 
   test("shows exact numbers beside rounded ones", () => {
     expect(tag(html, "tile-requests")).toContain('data-value="2000"');
     expect(tag(html, "tile-requests")).toContain("2,000");
-    const n = html.slice(html.indexOf('data-testid="node-row-n-1"'));
-    expect(n.match(/<td[^>]*data-col="requests"[^>]*>[^<]*/)?.[0]).toMatch(/data-value="1200".*>1,200$/);
-    const b = html.slice(html.indexOf('data-testid="backend-row-billing:8080"'));
-    expect(b.match(/<td[^>]*data-col="failed"[^>]*>[^<]*/)?.[0]).toMatch(/data-value="1034".*>1,034$/);
+    expect(tag(html, "map-node-n-1")).toContain('data-count="1200"');
+    const b = html.slice(html.indexOf('data-testid="map-backend-billing:8080"'));
+    expect(b.match(/<span[^>]*data-col="failed"[^>]*>[^<]*/)?.[0]).toMatch(/data-value="1034".*>86.2\s%$/);
   });
   test("shows a backend's 4xx with the rejections, and links each tile to its results", () => {
     const reasons = [reason("backend_status", 10, { passed_on: 9 }), reason("role", 2, { kind: "rejected" })];
@@ -61,7 +60,7 @@ describe("overview", () => {
     expect(html).toMatch(/shape-bad.*1\sthing needs attention.*is down<.*since \w+ 23 \d\d:\d\d</);
     expect(html).toContain('<li class="item item-bad"><a href="/nodes/n-2">');
     expect(html).toContain('data-testid="notes"><ul><li class="item item-info"><a href="/nodes/n-1">');
-    expect(html).toContain("no data yet");
+    expect(html).toMatch(/box-bad[^>]*map-node-n-2.*down.*>no data</);
   });
   test("marks traffic that is still to come", () => {
     expect(tag(html, "incomplete")).toBe("");

@@ -30,6 +30,8 @@ export interface Question {
   /** Lets the charts follow the first table. */
   rank?: Rank | undefined;
   strays?: Params;
+  /** Adds the counts of a map, with or without its gateways. */
+  map?: "gateways" | "endpoints";
 }
 
 export interface Answer {
@@ -40,6 +42,8 @@ export interface Answer {
   tables: TrafficList[];
   /** The steps of the first rows of the first table, and of the rest. */
   ranked?: TrafficList | undefined;
+  /** The traffic by service and gateway, and the calls by service and backend. */
+  map?: { gateways: TrafficList | undefined; backends: TrafficList } | undefined;
   /** The incidents of a live range, counted up to its end. */
   incidents?: Incident[] | undefined;
   /** What its services and environments select, if it names any. */
@@ -83,7 +87,7 @@ function groupingOf(query: URLSearchParams, filters: Search): Dimension[] {
 /** The question of the overview, of a group, of a node, or of the view Traffic. */
 export function questionOf(route: Route): Question {
   const [{ page, id, query }, window] = [route, windowOf(route)];
-  if (page === "overview") return { window, filters: ALL_SERVICES, tables: [["endpoint"], ["backend"], ["node"]] };
+  if (page === "overview") return { window, filters: ALL_SERVICES, tables: [["endpoint"]], map: "gateways" };
   if (page === "group") return { window, filters: { ...ALL_SERVICES, group: id }, tables: [] };
   if (page === "node") return { window, filters: { ...ALL_SERVICES, node: id }, tables: [["endpoint"], ["backend"]] };
   const filters = filtersOf(query);
@@ -109,7 +113,7 @@ export function questionAbout(i: IncidentDetail): Question {
   const listsAll = i.reason !== "no_route" && endpoints.length >= count && endpoints.every((e) => e.route);
   const filters = searchFrom([...terms("group", i.groups?.map(groupValue)), ...terms("node", i.nodes), ...terms("route", listsAll ? endpoints.map(joinEndpoint) : [])]);
   const now = Date.parse(i.chart?.points?.at(-1)?.time ?? i.since) / 1000;
-  return { filters: { ...ALL_SERVICES, ...filters }, tables: [], window: around(Date.parse(i.since) / 1000, i.until ? Date.parse(i.until) / 1000 : undefined, now) };
+  return { filters: { ...ALL_SERVICES, ...filters }, tables: [["endpoint"]], map: "endpoints", window: around(Date.parse(i.since) / 1000, i.until ? Date.parse(i.until) / 1000 : undefined, now) };
 }
 
 /** The hosts of a service have one row, until a filter has chosen backends. */
@@ -148,12 +152,14 @@ async function readParts(get: Get, question: Question, w: Window, preview?: (par
     if (!rank) preview?.(part);
     return part;
   };
-  const [answer, ranked, ...tables] = await Promise.all([
+  const [answer, gateways, backends, ranked, ...tables] = await Promise.all([
     readCourse(),
+    question.map === "gateways" ? read({ by: "service,node" }) : undefined,
+    question.map && read({ by: "service,backend_name" }),
     rank && read({ by: byOf(question.filters, question.tables[0]), step, rank, top: String(MOST_LINES) }),
     ...question.tables.map((by) => read({ by: byOf(question.filters, by), idle: flag(question.idle) })),
   ]);
-  return { ...answer, ranked, tables };
+  return { ...answer, ranked, tables, map: backends && { gateways, backends } };
 }
 
 async function readRange(get: Get, question: Question, w: Window, preview?: (part: Answer) => void): Promise<Answer> {
@@ -168,7 +174,7 @@ async function readRange(get: Get, question: Question, w: Window, preview?: (par
   }
   // A step may have ended, or an export may have arrived, between the calls.
   const ranked = answer.ranked ?? first;
-  const agree = [...tables, ranked].every((list) => sameRange(list, course)) && [first, ranked].every((list) => requestsIn(list) === requestsIn(course));
+  const agree = [...tables, ranked, answer.map?.gateways ?? first, answer.map?.backends ?? first].every((list) => sameRange(list, course)) && [first, ranked].every((list) => requestsIn(list) === requestsIn(course));
   return agree ? answer : readParts(get, question, rangeOf(course));
 }
 

@@ -2,7 +2,7 @@
 // types of their answers, and for each route the list of them. Pure functions;
 // live.ts does the reading.
 
-import { lacks, may, mayReadConsumers, mayReadRequests } from "./access";
+import { lacks, may, mayReadAllTraces, mayReadConsumers, mayReadRequests } from "./access";
 import type {
   Alerts, AlertSettings, ReceiverList, APIKeys, AuditList, AuditVerdict, BackendNameList, BudgetReport, Clients, ConsumerList, Diff, EndpointChanges, EndpointList, EventList, Group, GroupList, GroupShares, Headline, Incident, IncidentDetail, IncidentList,
   LastMinute, License, ManagerGroup, MarkList, Me, Node, NodeLogs, ObjectiveList, ProgramList, Quotas, ReasonList, RequestList, RequestSummary, RevisionList, Revocations, Rollout, RolloutList, SenderList, SessionList, SetupStepList, SilenceList, TokenList, TrafficList, Trouble, Verdict,
@@ -14,7 +14,8 @@ import { parseTime } from "./format";
 import { guessPath } from "./guess";
 import { mayReturn } from "./health";
 import type { JaegerList, JaegerTrace } from "./jaeger";
-import { membersPath, scopeOf } from "./members";
+import { dependenciesNeed } from "./map";
+import { membersPath, scopeOf, scopeOfGroups } from "./members";
 import { during, type Need, type Path, refreshEvery } from "./need";
 import { answerNeed, asUnderstood, countsCalls, differencesPath, hasConsumers, type Question, questionAbout, questionOf, trafficPath } from "./question";
 import { fixed, lengthOf, parseRoute, type Route, selectionOf, type Window, windowOf, withKeys, withParams } from "./routes";
@@ -310,13 +311,14 @@ export function needs(s: NeedsOf): Need[] {
   const scope = scopeOf(query);
   const picker = Object.keys(scope).length > 0 ? [...members, each(membersPath(scope), 30_000)] : members;
   const names = me ? [namesNeed(me), ...members] : [];
+  const ofMap = (of: Window, groups?: Search): Need[] => [...(mayReadAllTraces(me) ? [dependenciesNeed(of, groups)] : []), ...(s.inView?.pointed ?? []).map(once)];
   switch (page) {
     case "overview": {
       const headline = headlineNeed(s.troubles);
       const [charted, minute] = [loaded(data, answer.path).body?.course, loaded(data, headline.path).body?.last_minute];
       const { charts: outdatedBy, minute: laterRange } = w.kind === "live" ? outdatedOf(charted, minute) : {};
       const live = w.kind === "live" ? [{ ...headline, outdatedBy: laterRange }, { ...serviceTrendsNeed(w), outdatedBy }] : [];
-      return [...live, ...course.map((n) => (n === answer ? { ...n, outdatedBy } : n)), ...trends, ...members, each(alertsPath, 5000), each(setupPath), ...(s.nodes().length === 0 ? [each(sendersPath, FAST)] : [])];
+      return [...live, ...course.map((n) => (n === answer ? { ...n, outdatedBy } : n)), ...trends, ...later(...ofMap(w)), ...members, each(alertsPath, 5000), each(setupPath), ...(s.nodes().length === 0 ? [each(sendersPath, FAST)] : [])];
     }
     case "senders":
       return [each(scoped(sendersPath, scope), FAST), ...(Object.keys(scope).length > 0 ? [once(sendersPath)] : []), ...picker];
@@ -329,7 +331,8 @@ export function needs(s: NeedsOf): Need[] {
     case "incident": {
       const incident = loaded(data, incidentPath(id)).body;
       const rollout = incidentRolloutPath(incident, me);
-      return [costly(incidentPath(id), 5000), ...members, ...(incident?.chart ? [answerNeed(questionAbout(incident))] : []), ...(rollout ? [each(rollout, 5000), each(groupsPath, 5000)] : [])];
+      const about = incident?.chart && questionAbout(incident);
+      return [costly(incidentPath(id), 5000), ...members, ...(about ? [answerNeed(about), ...ofMap(about.window, scopeOfGroups(incident?.groups))] : []), ...(rollout ? [each(rollout, 5000), each(groupsPath, 5000)] : [])];
     }
     case "deploys":
       return [each(deploysPath(w, scope), 5000), ...picker, ...(may(me, "operator") ? [each(scoped(rolloutsPath, scope), 5000)] : [])];

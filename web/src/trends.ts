@@ -8,8 +8,8 @@ import { lengthOf } from "./routes";
 import { joinEndpoint } from "./terms";
 import { type Dimension, rowsBy, type Step, stepFor, stepsOf } from "./traffic";
 
-/** The values that select the rows in view, by the dimension of their table. */
-export type InView = Partial<Record<Dimension, readonly string[]>>;
+/** The values that select the rows in view, by the dimension of their table. pointed has what the map wants read. */
+export type InView = Partial<Record<Dimension | "pointed", readonly string[]>>;
 
 export const TREND_STEPS = 30;
 /** Bounds the values of one query. It is more than a table draws at once. */

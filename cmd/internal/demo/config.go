@@ -71,7 +71,7 @@ func config(backends map[string]string, keysAddr string) map[string]any {
 			account,
 		},
 		"extra_config": map[string]any{
-			"telemetry/opentelemetry": map[string]any{"service_name": binnacle.ServiceGateway},
+			"telemetry/opentelemetry": map[string]any{"service_name": "shop"},
 			"@objective":              map[string]any{"target": 95, "latency": "1s"},
 		},
 	}

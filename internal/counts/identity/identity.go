@@ -42,14 +42,13 @@ type Instance struct {
 	ID string `json:"id"`
 }
 
-// Read returns the service of a resource. text returns the value of the first of some attributes that is set.
-func Read(text func(names ...string) string) Service {
-	return Service{Namespace: text(AttrNamespace), Name: text(AttrName), Environment: text(dialect.EnvironmentAttributes...)}
-}
-
-// Of is Read for the resource of stored spans.
+// Of returns the service of stored spans. Package meaning reads that of an export.
 func Of(resource pcommon.Map) Service {
-	return Read(func(names ...string) string { return conventions.Attribute(names).Text(resource) })
+	return Service{
+		Namespace:   conventions.Attribute{AttrNamespace}.Text(resource),
+		Name:        conventions.Attribute{AttrName}.Text(resource),
+		Environment: conventions.Attribute(dialect.EnvironmentAttributes).Text(resource),
+	}
 }
 
 // IsNamed reports whether its sender has chosen a name. All programs of one language share the default.

@@ -86,7 +86,11 @@ func Has(m *wire.Metric, d *dialect.Dialect) bool {
 
 // ServiceOf returns the service that a resource states.
 func ServiceOf(attrs wire.Attrs) identity.Service {
-	return identity.Read(func(names ...string) string { return Text(attrs, names...) })
+	return identity.Service{
+		Namespace:   Text(attrs, identity.AttrNamespace),
+		Name:        Text(attrs, identity.AttrName),
+		Environment: Text(attrs, dialect.EnvironmentAttributes...),
+	}
 }
 
 // InstanceOf returns the instance that a resource states.

@@ -16,12 +16,19 @@ const maxNameBytes = 60
 
 // String returns a name such as "shop (staging)".
 func (m Member) String() string {
-	name := words.Clip(binnacle.Line(m.Service), maxNameBytes)
+	name := m.Service
+	if m.isKnownByAlias() {
+		name = m.Alias
+	}
+	name = words.Clip(binnacle.Line(name), maxNameBytes)
 	if m.Environment == "" {
 		return name
 	}
 	return name + " (" + words.Clip(binnacle.Line(m.Environment), maxNameBytes) + ")"
 }
+
+// isKnownByAlias holds for nodes that have named their service, but not their group.
+func (m Member) isKnownByAlias() bool { return m.Alias != "" && m.Group == binnacle.DefaultGroup }
 
 // unnamed stands for the first service while the manager does not know it.
 const unnamed = "unmanaged gateways"
@@ -52,7 +59,7 @@ func (d Directory) Describe(g binnacle.Group) string {
 	switch {
 	case len(members) == 0 && g == "":
 		return unnamed
-	case len(members) == 0, members[0].HasNodes:
+	case len(members) == 0, members[0].HasNodes && !members[0].isKnownByAlias():
 		return "group " + d.NameOf(g)
 	}
 	return words.Agree(len(members), "service ", "services ") + d.NameOf(g)

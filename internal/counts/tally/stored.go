@@ -27,6 +27,8 @@ type Store interface {
 	// signals. Both read only memory, and may repeat keys.
 	SeenSenders() iter.Seq[Key]
 	SeenKeys(...Signal) iter.Seq[Key]
+	// Products yields the gateways that have stored counts within a range. It reads only memory, and may repeat them.
+	Products(since, until time.Time) iter.Seq[Product]
 	// SeenEndpoints returns the groups and endpoints of all requests, in no order.
 	SeenEndpoints(context.Context) ([]Key, error)
 	Created() time.Time
@@ -325,4 +327,11 @@ func (s stored) sums(ctx context.Context, signal Signal, failures bool) ([]Sum, 
 		return nil, err
 	}
 	return shared(ctx, s.reading, string(id), func() ([]Sum, error) { return s.store.Sum(ctx, sel) })
+}
+
+// A Product says whether the counts of a gateway are those of a stock KrakenD.
+type Product struct {
+	Group     binnacle.Group
+	Node      binnacle.NodeID
+	IsKrakenD bool
 }

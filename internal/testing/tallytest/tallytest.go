@@ -113,6 +113,11 @@ func sumOf(points []point, latency bool) (sum tally.Sum) {
 // SeenSenders implements tally.Store.
 func (s *Store) SeenSenders() iter.Seq[tally.Key] { return s.SeenKeys(tally.Responses) }
 
+// Products implements tally.Store. It knows none.
+func (s *Store) Products(_, _ time.Time) iter.Seq[tally.Product] {
+	return slices.Values[[]tally.Product](nil)
+}
+
 // FirstExport implements tally.Store. It does not know.
 func (*Store) FirstExport(func(binnacle.Group, binnacle.NodeID) bool) time.Time { return time.Time{} }
 

@@ -1,6 +1,5 @@
 // Each service's share of good requests and its time in outage, in a month or between two days.
 
-import { useState } from "preact/hooks";
 import type { Availability, HarmfulIncident, TrafficPeak } from "../api";
 import { availabilityPath, lastDayProblem, localZone, months, peaksPath, rangeOf } from "../availability";
 import { COUNT, figure, type Figure, RATE, unknown } from "../figure";
@@ -17,6 +16,7 @@ import { Notes, shareColumn, timeColumn } from "./budget";
 import { type Column, exportOnly, rangeColumns } from "./column";
 import { Days, DaysLegend } from "./days";
 import { sentenceOf } from "./gaps";
+import { CopyLink } from "./copylink";
 import { Table } from "./table";
 
 function RangeFields({ store, query, now }: { store: Store; query: URLSearchParams; now: number }) {
@@ -46,19 +46,13 @@ function RangeFields({ store, query, now }: { store: Store; query: URLSearchPara
 
 /** Copies a link that keeps its month when the next one begins, or prints the view. */
 function ReportActions({ store, query, now }: { store: Store; query: URLSearchParams; now: number }) {
-  const [copied, setCopied] = useState("");
-  const copy = async (): Promise<void> => {
+  const keepMonth = (): void => {
     if (!query.get("first"))
       navigate(store, withKeys(query, { month: query.get("month") ?? months(now)[0] ?? "" }), true);
-    // Without HTTPS there is no clipboard.
-    const written = navigator.clipboard?.writeText(location.href);
-    setCopied((await written?.then(() => "Copied").catch(() => "")) || "Copy the address bar");
   };
   return (
     <div class="report-actions screen-only">
-      <button type="button" class="button" onClick={() => void copy()} aria-live="polite" data-testid="copy-link">
-        {copied || "Copy link"}
-      </button>
+      <CopyLink prepare={keepMonth} />
       <button type="button" class="button" onClick={() => print()}>
         Print
       </button>

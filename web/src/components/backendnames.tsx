@@ -33,7 +33,7 @@ const givenHosts = (n: BackendName | undefined): string[] =>
 function describe(h: NamedHost): string {
   const notes = [
     h.source === "traces" && "from traces",
-    h.only_in && `only in ${h.only_in.join(", ")}`,
+    h.only_in && `only in ${h.only_in}`,
     h.traced_name && `traces call it ${h.traced_name}`,
     h.shared && `counted with the other ports of ${h.counted_as}`,
   ].filter(Boolean);

@@ -1,5 +1,6 @@
 // The traffic of a view over time: its tiles, its charts, and what is different in a selected time.
 
+import type { ComponentChildren } from "preact";
 import { useMemo, useRef } from "preact/hooks";
 import type { LastMinute, TrafficList } from "../api";
 import { exemplarsNeed } from "../exemplars";
@@ -30,13 +31,14 @@ export function useAnswer(store: Store, question?: Question): Loaded<Answer> {
   return { ...got, body: last.current };
 }
 
-export function Course({ store, got, lastMinute }: { store: Store; got: Loaded<Answer>; lastMinute?: LastMinute | undefined }) {
+/** children stand between the tiles and the charts. */
+export function Course({ store, got, lastMinute, children }: { store: Store; got: Loaded<Answer>; lastMinute?: LastMinute | undefined; children?: ComponentChildren }) {
   const notice = useStore(store, (s) => remoteNotice(s.overview?.cluster.remotes, Date.now()));
   return (
     <div class="course" aria-busy={got.state === "loading"}>
       {notice && <p class="problem" role="status">{notice}</p>}
       <Pending what="The traffic" state={got.state} problem={got.problem} has={got.body !== undefined}>
-        {got.body && <Drawn store={store} answer={got.body} lastMinute={lastMinute} />}
+        {got.body && <Drawn store={store} answer={got.body} lastMinute={lastMinute}>{children}</Drawn>}
       </Pending>
     </div>
   );
@@ -49,7 +51,7 @@ function lackOf({ total, partial, data_since: since }: TrafficList): string {
   return `, which is only partly stored${since ? `, from ${when(Date.parse(since), Date.now(), true)} on` : ""}, so the counts are not compared`;
 }
 
-function Drawn({ store, answer, lastMinute }: { store: Store; answer: Answer; lastMinute: LastMinute | undefined }) {
+function Drawn({ store, answer, lastMinute, children }: { store: Store; answer: Answer; lastMinute: LastMinute | undefined; children: ComponentChildren }) {
   const query = useStore(store, (s) => s.route.query);
   const { question, course } = answer;
   const [calls, selected] = [countsCalls(question), selectionOf(query)];
@@ -78,6 +80,7 @@ function Drawn({ store, answer, lastMinute }: { store: Store; answer: Answer; la
     <>
       <Incomplete store={store} list={course} />
       <Tiles store={store} answer={answer} total={now.total} last={question.window.kind === "live" ? now.steps.findLast((s) => !s.partial) : undefined} before={before?.total} lastMinute={lastMinute} />
+      {children}
       {then && <p class="aside" data-testid="compared">Compared with {between(then.from * 1000, then.to * 1000, Date.now())}{answer.before && lackOf(answer.before.course)}.{course.partial && " This range is only partly stored, so its counts are not compared."}</p>}
       {stopped.length > 0 && <p class="aside">Not among these calls: {stopped.map((r) => `${plural(r.count, "attempt")} (${r.text})`).join(", ")}.</p>}
       {answer.ranked ? <SeriesCharts {...frame} answer={answer} ranked={answer.ranked} /> : <Charts {...frame} steps={steps} total={now.total} before={answer.before?.course.partial && !before?.total.requests ? undefined : before} exemplars={exemplars} />}

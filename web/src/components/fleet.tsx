@@ -4,9 +4,7 @@ import { useMemo } from "preact/hooks";
 import type { Incident, Node, NodePhase, TrafficList } from "../api";
 import { buildOf, NONE, parseTime, when } from "../format";
 import { byTone, concerns, toneOf } from "../health";
-import { SAME_TIME, trafficHref } from "../links";
 import { nodeHref } from "../routes";
-import { ALL_SERVICES } from "../search";
 import { managerNow, type Store, useStore } from "../store";
 import { countsOf } from "../traffic";
 import { trendsOf } from "../trends";
@@ -17,8 +15,8 @@ import type { Column } from "./column";
 import { useIncidents } from "./incidents";
 import { conditionsOf, Mark, phaseOf, StateMark } from "./marks";
 import { useChosenGroups } from "./names";
-import { latencyTrend, requestsTrend, useTrends } from "./sparkline";
-import { FEW, Table } from "./table";
+import { requestsTrend } from "./sparkline";
+import { Table } from "./table";
 
 /** "no data since 02:41" where there was some once. */
 function Silence({ since, now }: { since: number | undefined; now: number }) {
@@ -82,36 +80,27 @@ function withInventory(columns: Column<Node>[], nodes: readonly Node[], now: num
   }];
 }
 
-/** The nodes as they are now, with their traffic in the window. whole says that the table is the view. */
-export function NodesTable({ store, whole, traffic, steps }: { store: Store; whole: boolean; traffic: TrafficList | undefined; steps?: TrafficList | undefined }) {
+/** The nodes as they are now, with their traffic in the window. */
+export function NodesTable({ store, traffic, steps }: { store: Store; traffic: TrafficList | undefined; steps?: TrafficList | undefined }) {
   const live = useStore(store, (s) => s.overview?.nodes);
-  const [choices, incidents, now] = [useChoices(store, whole), useIncidents(store), managerNow(store.state, Date.now())];
+  const [choices, incidents, now] = [useChoices(store, true), useIncidents(store), managerNow(store.state, Date.now())];
   const isChosen = useChosenGroups(store);
-  const inView = useTrends(store, whole ? undefined : "node");
   const counts = useMemo(() => {
     const rows = new Map((traffic?.rows ?? []).map((r) => [r.node, r]));
     const figures = traffic ? countColumns((n: Node) => countsOf(rows.get(n.id)), "Requests") : [];
     const columns: Column<Node>[] = figures.map((c) => ({ ...c, least: c.minor }));
-    const keyOf = (n: Node) => ({ node: n.id });
-    if (whole) return steps ? [{ ...requestsTrend(trendsOf(steps, "node"), keyOf), minor: true }, ...columns] : columns;
-    return [requestsTrend(inView.trends, keyOf), ...columns.flatMap((c) => (c.key === "p95" ? [latencyTrend(inView.trends, keyOf), c] : c))];
-  }, [traffic, steps, inView.trends]);
-  const known = new Set(live?.map((n) => n.id));
-  // Beside the tiles, the table also needs the nodes that have served and are gone.
-  const removed = (traffic?.rows ?? []).filter((r) => !whole && !known.has(r.node ?? "")).map((r): Node => ({
-    id: r.node ?? "", name: "", group: "", address: "", version: "", managed: false, state: "left", phase_cause: "removed from the cluster", conditions: null, lease: null, ledger: null, activity: null,
-  }));
-  const nodes = [...(live ?? []), ...removed].filter((n) => !whole || isChosen([n.group]));
+    return steps ? [{ ...requestsTrend(trendsOf(steps, "node"), (n: Node) => ({ node: n.id })), minor: true }, ...columns] : columns;
+  }, [traffic, steps]);
+  const nodes = (live ?? []).filter((n) => isChosen([n.group]));
   const tone = (n: Node) => toneOfNode(incidents, n);
   const hasRevisions = !live?.length || live.some((n) => n.managed);
   const basic = nodeColumns(now, incidents, counts).filter((c) => hasRevisions || c.key !== "revision");
-  const columns = whole ? withInventory(basic, nodes, now) : basic.filter((c) => c.key !== "address");
   return (
     <Table
-      caption="Gateways" columns={columns} rows={nodes} brief={!whole} {...choices} onView={(drawn) => inView.onView(drawn.map((n) => ({ node: n.id })))}
-      id={(n) => n.id} testid={(n) => `node-row-${n.id}`} href={(n) => (known.has(n.id) ? nodeHref(n.id) : trafficHref({ ...ALL_SERVICES, node: n.id }, SAME_TIME))}
+      caption="Gateways" columns={withInventory(basic, nodes, now)} rows={nodes} {...choices}
+      id={(n) => n.id} testid={(n) => `node-row-${n.id}`} href={(n) => nodeHref(n.id)}
       order={(a, b) => badness(a) - badness(b) || byTone(tone(a), tone(b)) || (a.name || a.id).localeCompare(b.name || b.id, "en", { numeric: true })}
-      {...(whole || nodes.length > FEW ? { fields: nodeFields, fieldNames: NODE_FIELDS, hint: "state:down group:eu" } : {})}
+      fields={nodeFields} fieldNames={NODE_FIELDS} hint="state:down group:eu"
       empty={live ? <>No gateway has sent telemetry yet. <a href="/senders">Add one</a></> : "Loading…"}
     />
   );

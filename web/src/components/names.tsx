@@ -2,7 +2,8 @@
 
 import { useMemo } from "preact/hooks";
 import type { ServiceMember } from "../api";
-import { membersPath, optionsOf, scopeOf } from "../members";
+import { groupValue, membersPath, optionsOf, scopeOf } from "../members";
+import { withKey } from "../routes";
 import type { Scope } from "../search";
 import { type Store, useData, useStore } from "../store";
 import { Select } from "./choices";
@@ -34,16 +35,33 @@ export function NamePicker({ store }: { store: Store }) {
   const members = useMembers(store);
   const notices = useData(store, membersPath(useScope(store))).body?.notices ?? [];
   const pickers = (["service", "environment"] as const).flatMap((name) => {
-    const chosen = query.get(name) ?? "";
+    const chosen = query.getAll(name).filter(Boolean).join(" or ");
     const known = optionsOf(members, name);
     if (Object.keys(known).length < 2 && !chosen) return [];
     const options = { "": "all", ...(chosen && { [chosen]: chosen }), ...known };
     return <Select key={name} store={store} label={LABELS[name]} name={name} chosen={chosen} options={options} />;
   });
-  if (pickers.length + notices.length === 0) return null;
+  // Links select by group, and the search box can exclude. No picker shows those.
+  const chips = (["group", "not_group", "not_service", "not_environment"] as const).flatMap((key) => {
+    const values = query.getAll(key).filter(Boolean);
+    const nameOf = (value: string): string =>
+      (key.endsWith("group") && members.find((m) => groupValue(m.group) === value)?.display_name) || value;
+    if (values.length === 0) return [];
+    return (
+      <a key={key} class="button" href={location.pathname + withKey(query, key, "")} data-testid={`scope-${key}`}>
+        {key === "group" ? "Only" : "Without"} <bdi>{values.map(nameOf).join(", ")}</bdi>
+        <span aria-hidden="true"> ×</span>
+        <span class="sr">: remove this filter</span>
+      </a>
+    );
+  });
+  if (pickers.length + chips.length + notices.length === 0) return null;
   return (
     <div>
-      <div class="row">{pickers}</div>
+      <div class="row">
+        {pickers}
+        {chips}
+      </div>
       <Notices store={store} notices={notices} />
     </div>
   );

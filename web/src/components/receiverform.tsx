@@ -79,7 +79,7 @@ export function ReceiverForm({ store, edited, onClose }: { store: Store; edited?
       }
       done={(d) => testResult(d, draft)}
     >
-      <Destination of={form} kept={isStored ? KEPT : undefined} />
+      <Destination of={form} kept={isStored && draft.format === values.format ? KEPT : undefined} />
       <div class="beside">
         <Select of={field("severity")} label="Severity" options={severities} />
         <NameChoice of={field("environments")} label="Environments" known={optionsOf(members, "environment")} />

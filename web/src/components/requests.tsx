@@ -16,7 +16,8 @@ import { Shape, Time } from "./marks";
 import { Scatter } from "./scatter";
 import { Table } from "./table";
 
-export function RequestTable({ store, requests, empty }: { store: Store; requests: readonly KeptRequest[]; empty: ComponentChildren }) {
+/** lacks says which requests of the search are not among these, if any. */
+export function RequestTable({ store, requests, empty, lacks }: { store: Store; requests: readonly KeptRequest[]; empty: ComponentChildren; lacks: string }) {
   const [choices, nameOf, now] = [useChoices(store, true), useNodeNames(store), managerNow(store.state, Date.now())];
   const href = (r: KeptRequest): string => traceHref(r, SAME_TIME);
   const filter = (key: keyof Search, value: string | undefined, name = value) =>
@@ -34,6 +35,7 @@ export function RequestTable({ store, requests, empty }: { store: Store; request
     { key: "client", label: "Client", sort: (r) => r.client, cell: (r) => filter("client", r.client) },
     { key: "node", label: "Gateway", sort: (r) => nameOf(r.node ?? ""), cell: (r) => filter("node", r.node, nameOf(r.node ?? "")) },
     exportOnly("program", "Program", (r) => r.program ?? ""),
+    ...(lacks ? [exportOnly<KeptRequest>("lacks", "This export lacks", () => lacks)] : []),
   ];
   return (
     <div class="found">

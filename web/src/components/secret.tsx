@@ -1,6 +1,7 @@
 // The secret of a new token or key, which is shown once.
 
 import type { ComponentChildren } from "preact";
+import { useEffect } from "preact/hooks";
 import { Button } from "../form/form";
 import { CopyBlock } from "./copyblock";
 
@@ -14,6 +15,8 @@ interface Props {
 }
 
 export function Secret({ secret, testid, onClose, children }: Props) {
+  // The browser's Back must not bring it back.
+  useEffect(() => onClose, []);
   return (
     <div class="panel form" data-testid={testid}>
       {secret ? (

@@ -3,6 +3,7 @@
 import { may } from "../access";
 import { dismissSetupStep } from "../actions";
 import type { SetupStep } from "../api";
+import { plural } from "../format";
 import { setupPath } from "../resources";
 import { type Store, useData, useStore } from "../store";
 import { Act, Progress } from "./act";
@@ -13,14 +14,17 @@ export function SetupList({ store }: { store: Store }) {
   const missing = steps.filter((step) => !step.done && !step.dismissed);
   if (missing.length === 0) return null;
   return (
-    <section class="setuplist" aria-labelledby="setuplist-title" data-testid="setup-list">
-      <h2 id="setuplist-title">Finish the setup</h2>
+    <details class="setuplist" data-testid="setup-list">
+      <summary data-testid="open-setup">
+        <strong>Finish the setup:</strong> {missing[0]?.title}
+        {missing.length > 1 && <span class="aside"> and {plural(missing.length - 1, "more step")}</span>}
+      </summary>
       <ul>
         {missing.map((step) => (
           <Step key={step.id} store={store} step={step} />
         ))}
       </ul>
-    </section>
+    </details>
   );
 }
 
@@ -43,7 +47,14 @@ function Step({ store, step }: { store: Store; step: SetupStep }) {
           Set up
         </a>
       )}
-      <Act store={store} action={dismiss} label="Dismiss" testid={`dismiss-${step.id}`} />
+      <Act
+        store={store}
+        action={dismiss}
+        label="Dismiss"
+        title="Dismiss this step for everybody?"
+        effect={`To bring it back, run: binnacle setup restore ${step.id}`}
+        testid={`dismiss-${step.id}`}
+      />
       <Progress store={store} of={dismiss.key} done={() => ""} />
     </li>
   );

@@ -81,4 +81,3 @@ export const REQUESTS: Kind = {
 export const LATENCY: Kind = { key: "p95-trend", title: "p95 over time", format: seconds, figure: (s) => s.latency?.p95 };
 
 export const requestsTrend = <T,>(trends: Trends | undefined, keyOf: (row: T) => Partial<TrafficRow>): Column<T> => column(REQUESTS, trends, keyOf);
-export const latencyTrend = <T,>(trends: Trends | undefined, keyOf: (row: T) => Partial<TrafficRow>): Column<T> => ({ ...column(LATENCY, trends, keyOf), minor: true });

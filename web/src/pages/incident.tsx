@@ -14,6 +14,8 @@ import { CountLink } from "../components/harmcount";
 import { IncidentCharts } from "../components/incidentchart";
 import { ENDINGS, lasted, timeOf } from "../components/incidents";
 import { Shape, Time } from "../components/marks";
+import { CopyLink } from "../components/copylink";
+import { ClusterMap } from "../components/map";
 import { Origins } from "../components/origins";
 import { ProgramLink } from "../components/programlink";
 import { useMembers, useScope } from "../components/names";
@@ -62,7 +64,7 @@ function Report({ store, incident, now }: { store: Store; incident: IncidentDeta
   return (
     <>
       <section aria-labelledby="title">
-        <header class="bar"><h1 id="title"><span class="crumb"><a href={viewHref("incidents", listed, SAME_TIME)}>Incident</a> {i.id} / </span>{card && ENDINGS[card.state]}{headlineOf(i)}</h1></header>
+        <header class="bar"><h1 id="title"><span class="crumb"><a href={viewHref("incidents", listed, SAME_TIME)}>Incident</a> {i.id} / </span>{card && ENDINGS[card.state]}{headlineOf(i)}</h1><CopyLink /></header>
         {deploy && <p class="cause" data-testid="began-with"><strong><Phrases phrases={deploy.sentence ?? []} now={now} /></strong></p>}
         <BriefLines incident={i} now={now} link={then} />
         {card?.earlier && <p class="note concern" data-testid="earlier">{card.earlier}</p>}
@@ -85,6 +87,7 @@ function Report({ store, incident, now }: { store: Store; incident: IncidentDeta
       </section>
       <Respond store={store} i={i} now={now} />
       {i.warnings?.map((w) => <p key={w} class="problem">{w}</p>)}
+      {traffic.body && <ClusterMap store={store} answer={traffic.body} incident={i} time={time} />}
       {i.origins && <Origins origins={i.origins} time={time} followsDeploy={deploy !== undefined && deploy.result !== "pass"} />}
       {i.episodes && i.episodes.length > 1 && (
         <Part title="Problems" timed>{i.episodes.map((e) => <Episode key={e.since + e.cause} store={store} e={e} about={about} now={now} />)}</Part>

@@ -27,7 +27,7 @@ export function NodesPage({ store }: { store: Store }) {
       <NamePicker store={store} />
       {traffic.problem && <p class="problem" role="status">The traffic could not be loaded: {traffic.problem}.</p>}
       <Incomplete store={store} list={traffic.body} />
-      <NodesTable store={store} whole traffic={traffic.body} steps={steps.body} />
+      <NodesTable store={store} traffic={traffic.body} steps={steps.body} />
     </section>
   );
 }

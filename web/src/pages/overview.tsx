@@ -1,19 +1,19 @@
-// How is the API doing? What needs attention, the services, the tiles and charts, the tables and the newest
-// events. Before the first gateway, the page says how to add one.
+// How is the API doing? What needs attention, the services, the tiles, the map, the charts, the endpoints and the
+// newest events. Before the first gateway, the page says how to add one.
 
 import type { Event, Overview, Trouble } from "../api";
 import { attentionWords, isCritical, useTroubles } from "../components/attention";
 import { BriefTable } from "../components/breakdown";
 import { Course, useAnswer } from "../components/course";
-import { NodesTable } from "../components/fleet";
 import { Headline, useHeadline } from "../components/headline";
 import { IncidentHistory, PastSentence, useIncidents } from "../components/incidents";
+import { ClusterMap } from "../components/map";
 import { useMedia, WALL } from "../components/media";
 import { SetupList } from "../components/setuplist";
 import { WindowPicker } from "../components/window";
 import { quantile } from "../figure";
 import { plural, rate, ratio } from "../format";
-import { SAME_TIME, trafficHref, viewHref } from "../links";
+import { SAME_TIME, viewHref } from "../links";
 import { dividePast, oncePerIncident } from "../recap";
 import { ALL_SERVICES } from "../search";
 import { managerNow, type Store, useEvents, useManaged, useNow, useStore, useWindow } from "../store";
@@ -71,18 +71,10 @@ export function OverviewPage({ store }: { store: Store }) {
         )}
       </section>
       {!isUrgent && <SetupList store={store} />}
-      <Course store={store} got={got} lastMinute={isLive ? headline?.last_minute : undefined} />
+      <Course store={store} got={got} lastMinute={isLive ? headline?.last_minute : undefined}>
+        {got.body && <ClusterMap store={store} answer={got.body} />}
+      </Course>
       {got.body && <BriefTable store={store} answer={got.body} table={0} />}
-      <div class="pairs wall">
-        {got.body && <BriefTable store={store} answer={got.body} table={1} />}
-        <section aria-label="Gateways">
-          <header class="bar">
-            <h2>Gateways</h2>
-            <a href={trafficHref({ ...ALL_SERVICES, by: "node", chart: "requests" }, SAME_TIME)}>Open in Traffic</a>
-          </header>
-          <NodesTable store={store} whole={false} traffic={got.body?.tables[2]} />
-        </section>
-      </div>
       {(!isLive || history.length > 0) && (
         <IncidentHistory store={store} keep={(i) => !isLive || history.includes(i)} />
       )}

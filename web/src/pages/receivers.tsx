@@ -49,7 +49,7 @@ export function ReceiversPage({ store }: { store: Store }) {
         <a href={manualHref("tasks/alerts.md")} rel="noreferrer">
           How to send alerts
         </a>
-        {maySave && edited !== "new" && (
+        {maySave && !edited && (
           <button
             type="button"
             class="button button-primary"
@@ -77,7 +77,7 @@ export function ReceiversPage({ store }: { store: Store }) {
                 store={store}
                 receiver={r}
                 now={now}
-                onEdit={maySave ? () => setEdited(r) : undefined}
+                onEdit={maySave && !edited ? () => setEdited(r) : undefined}
               />
             ),
           )}

@@ -150,7 +150,12 @@ function Listed({ store }: { store: Store }) {
       )}
       <Found route={route} count={items.length} warnings={found.body?.warnings ?? []} />
       {!id && <Counted store={store} path={countPath(route, data)} />}
-      <RequestTable store={store} requests={items} empty={<Nothing query={route.query} />} />
+      <RequestTable
+        store={store}
+        requests={items}
+        lacks={items.length < limitOf(route.query) ? "" : `any requests beyond the newest ${items.length}`}
+        empty={<Nothing query={route.query} />}
+      />
     </Pending>
   );
 }

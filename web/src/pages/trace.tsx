@@ -5,6 +5,7 @@ import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { KeptRequest, Node } from "../api";
 import type { JaegerSpan, JaegerTag } from "../jaeger";
 import { Pending } from "../components/act";
+import { CopyLink } from "../components/copylink";
 import { Fact, Facts } from "../components/facts";
 import { Shape, Time } from "../components/marks";
 import { exact, plural, seconds } from "../format";
@@ -43,7 +44,7 @@ export function TracePage({ store, id }: { store: Store; id: string }) {
   return (
     <>
       <section aria-labelledby="title">
-        <header class="bar"><h1 id="title"><span class="crumb"><a href={requestsHref(scopeOf(query), SAME_TIME)}>Requests</a> / </span>{view.name}</h1></header>
+        <header class="bar"><h1 id="title"><span class="crumb"><a href={requestsHref(scopeOf(query), SAME_TIME)}>Requests</a> / </span>{view.name}</h1><CopyLink /></header>
         <Outcome r={request} cause={cause} scope={scope} time={time} />
         <Facts>
           <Fact name="Started"><Time at={view.start / 1000} now={now} exact /></Fact>

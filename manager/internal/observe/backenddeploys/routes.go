@@ -52,7 +52,7 @@ func (s *Service) Feature() feature.Feature {
 		Handler: feature.CreatedWith(s.recordDeploy),
 	}, {
 		Pattern: "DELETE /v1/backend-deploys/{id}", Role: access.Operator, Scope: feature.WholeCluster, Target: target,
-		ID: "removeBackendDeploy", Tag: "events", Summary: "Remove the record of a backend's deploy", Command: "deploys unrecord ID",
+		ID: "removeBackendDeploy", Tag: "events", Summary: "Remove the record of a backend's deploy", Command: "deploys unrecord NUMBER",
 		Details: "A deploy that traces have shown stays, without its link. The event of the record stays in the log.",
 		Errors:  []int{http.StatusConflict},
 		Handler: feature.Done(s.removeDeploy),

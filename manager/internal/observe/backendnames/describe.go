@@ -6,6 +6,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
@@ -47,7 +48,7 @@ func (v view) describeHost(id binnacle.BackendID, name string) api.NamedHost {
 	if v.team[id] != "" {
 		h.Source = api.NamedByTeam
 	} else {
-		h.OnlyIn = v.tracedIn(id, name)
+		h.OnlyIn = services.List(v.tracedIn(id, name))
 	}
 	traced := []string{v.traced[id]}
 	for _, address := range v.Ports(id) {

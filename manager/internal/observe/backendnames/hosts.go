@@ -38,3 +38,9 @@ func (d *Directory) TracedHostsOf(service string) (hosts []binnacle.BackendID) {
 	slices.Sort(hosts)
 	return hosts
 }
+
+// IsTraced reports whether a service that sends spans answers at a counted backend.
+func (d *Directory) IsTraced(id binnacle.BackendID) bool {
+	isNamed := func(address binnacle.BackendID) bool { return d.TracedNameAt(address) != "" }
+	return isNamed(id) || slices.ContainsFunc(d.Ports(id), isNamed)
+}

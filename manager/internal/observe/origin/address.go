@@ -45,6 +45,17 @@ func setCountedAs(calls []*call, above ptrace.Span) {
 	}
 }
 
+func (c *call) fullAddress() binnacle.BackendID {
+	return cmp.Or(c.countedAs, withPort(c.address, c.url))
+}
+
+// goesTo reports whether a call of the gateway is counted under a backend.
+func (c *call) goesTo(backend binnacle.BackendID) bool {
+	address := c.fullAddress()
+	host, _ := address.Split()
+	return address != "" && (address == backend || host == string(backend))
+}
+
 // ServicesAt returns the addresses at which the gateway has called a backend, each with the services that have
 // answered there, in order. A backend without a port, as a stock KrakenD counts it, can have several addresses.
 // A service of Traefik is its own address.
@@ -52,11 +63,10 @@ func ServicesAt(backend binnacle.BackendID, requests []*Request) map[binnacle.Ba
 	found := map[binnacle.BackendID][]string{}
 	for _, r := range requests {
 		for _, c := range r.root.calls {
-			address := cmp.Or(c.countedAs, withPort(c.address, c.url))
-			host, _ := address.Split()
-			if address == "" || (address != backend && host != string(backend)) {
+			if !c.goesTo(backend) {
 				continue
 			}
+			address := c.fullAddress()
 			services := found[address]
 			hasAnswer := c.callee != nil && !c.isJob && identity.Service{Name: c.callee.Service}.IsNamed()
 			if hasAnswer && !slices.Contains(services, c.callee.Service) {

@@ -12,6 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/conventions"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/counts/meaning"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
@@ -218,13 +219,7 @@ func (s *Service) DropAlias(instance binnacle.NodeID, service string) {
 }
 
 // A Fleet has the gateways that have exported lately.
-type Fleet []fleetMember
-
-type fleetMember struct {
-	group   binnacle.Group
-	node    binnacle.NodeID
-	isStock bool
-}
+type Fleet []tally.Product
 
 // Fleet returns the gateways on the list. s may be nil.
 func (s *Service) Fleet() (all Fleet) {
@@ -237,7 +232,7 @@ func (s *Service) Fleet() (all Fleet) {
 		for id, one := range senders {
 			// A gateway that has not exported since the start has not shown its product.
 			if role, group := s.roleLocked(id, one); role != dialect.Service && one.dialect != idleGateway {
-				all = append(all, fleetMember{group, id.instance, one.dialect == dialect.KrakenD})
+				all = append(all, tally.Product{Group: group, Node: id.instance, IsKrakenD: one.dialect == dialect.KrakenD})
 			}
 		}
 	}
@@ -248,9 +243,9 @@ func (s *Service) Fleet() (all Fleet) {
 func (f Fleet) Stock(selects func(binnacle.Group, binnacle.NodeID) bool) (some, only bool) {
 	others := false
 	for _, g := range f {
-		if selects(g.group, g.node) {
-			some = some || g.isStock
-			others = others || !g.isStock
+		if selects(g.Group, g.Node) {
+			some = some || g.IsKrakenD
+			others = others || !g.IsKrakenD
 		}
 	}
 	return some, some && !others

@@ -18,16 +18,30 @@ type namedRows struct {
 	// names has those of the selected groups.
 	names *backendnames.Directory
 	// hosts has those that were read, by the key of their row. It is nil unless the query is by backend_name.
-	hosts map[binnacle.BackendID]map[binnacle.BackendID]bool
+	hosts map[ofGroup]map[binnacle.BackendID]bool
 	// hasGroups says that each row is of one group.
 	hasGroups bool
+}
+
+// ofGroup is the backend of a row. Its group is empty unless the rows have groups.
+type ofGroup struct {
+	group   binnacle.Group
+	backend binnacle.BackendID
+}
+
+// in returns the names that hold for a row of a group.
+func (n namedRows) in(g binnacle.Group) *backendnames.Directory {
+	if n.hasGroups {
+		return n.names.Of(g)
+	}
+	return n.names
 }
 
 func newNamedRows(names *backendnames.Directory, by api.ActivityBy, selected filter.Groups) namedRows {
 	n := namedRows{names: names.Within(selected), hasGroups: namesGroups(by)}
 	keys := strings.Split(string(by), ",")
 	if slices.Contains(keys, string(api.ByBackendName)) && !slices.Contains(keys, string(api.ByBackend)) {
-		n.hosts = map[binnacle.BackendID]map[binnacle.BackendID]bool{}
+		n.hosts = map[ofGroup]map[binnacle.BackendID]bool{}
 	}
 	return n
 }
@@ -44,7 +58,7 @@ func (n namedRows) merging(read readFunc) readFunc {
 		for i, step := range steps {
 			steps[i].Rows = make(map[tally.Key]*tally.Row, len(step.Rows))
 			for k, row := range step.Rows {
-				k.Backend = keys[k.Backend]
+				k.Backend = keys[ofGroup{k.Group, k.Backend}]
 				steps[i].Rows[k] = withRow(steps[i].Rows[k], row)
 			}
 		}
@@ -53,40 +67,38 @@ func (n namedRows) merging(read readFunc) readFunc {
 }
 
 // keysOf returns the key of each host's row, and notes the hosts of each name.
-func (n namedRows) keysOf(steps []tally.Tally) map[binnacle.BackendID]binnacle.BackendID {
-	keys := map[binnacle.BackendID]binnacle.BackendID{}
+func (n namedRows) keysOf(steps []tally.Tally) map[ofGroup]binnacle.BackendID {
+	keys := map[ofGroup]binnacle.BackendID{}
 	for _, step := range steps {
 		for k := range step.Rows {
-			keys[k.Backend] = k.Backend
+			keys[ofGroup{k.Group, k.Backend}] = k.Backend
 		}
 	}
-	for id := range keys {
-		name := n.names.NameOf(id)
-		key := binnacle.BackendID(name)
+	for host := range keys {
+		names := n.in(host.group)
+		name := names.NameOf(host.backend)
+		key := ofGroup{host.group, binnacle.BackendID(name)}
 		_, isHost := keys[key]
-		isOtherHost := isHost && n.names.NameOf(key) != name
-		if !n.names.IsPart(id) || !n.names.IsName(name) || isOtherHost {
+		isOtherHost := isHost && names.NameOf(key.backend) != name
+		if !names.IsPart(host.backend) || !names.IsName(name) || isOtherHost {
 			continue
 		}
 		if n.hosts[key] == nil {
 			n.hosts[key] = map[binnacle.BackendID]bool{}
 		}
-		n.hosts[key][id] = true
-		keys[id] = key
+		n.hosts[key][host.backend] = true
+		keys[host] = key.backend
 	}
 	return keys
 }
 
 // describe sets the name of a row's backend, and its hosts if it has several.
 func (n namedRows) describe(row *api.TrafficRow) {
-	switch hosts := n.hosts[row.Backend]; {
+	switch hosts := n.hosts[ofGroup{row.Group, row.Backend}]; {
 	case hosts != nil:
 		row.Service = string(row.Backend)
 		row.Hosts = slices.Sorted(maps.Keys(hosts))
-	case row.Backend == "":
-	case n.hasGroups:
-		row.Service = n.names.Of(row.Group).NameOf(row.Backend)
-	default:
-		row.Service = n.names.NameOf(row.Backend)
+	case row.Backend != "":
+		row.Service = n.in(row.Group).NameOf(row.Backend)
 	}
 }

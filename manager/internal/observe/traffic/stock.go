@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
@@ -21,6 +22,18 @@ type ranger struct {
 	asked *tally.Query
 	// isStock has the answers so far, by the group and the node of a row.
 	isStock map[tally.Key]bool
+}
+
+// countedBy returns the gateways of a range. The store knows their products, whoever reports today. Only for counts
+// that lie elsewhere must the present ones stand in.
+func (r Reader) countedBy(reader tally.Reader, since, until time.Time) (fleet senders.Fleet) {
+	if store := reader.Store(); store != nil && r.forCaller {
+		fleet = slices.Collect(store.Products(since, until))
+	}
+	if fleet == nil {
+		return r.fleet
+	}
+	return fleet
 }
 
 func newRanger(fleet senders.Fleet, asked *tally.Query) *ranger {

@@ -190,7 +190,7 @@ func (r Reader) readRequests(ctx context.Context, q api.TrafficQuery, asked tall
 			note(&list, noSplit)
 		}
 	}
-	ranges := newRanger(r.fleet, &asked)
+	ranges := newRanger(r.countedBy(reader, list.Since, list.Until), &asked)
 	for i, t := range steps {
 		for k, counted := range t.Rows {
 			row := rowOf(k, counted, asked.Calls, edges[i+1].Sub(edges[i]))

@@ -24,6 +24,23 @@ func (db *DB) SeenSenders() iter.Seq[tally.Key] {
 	}
 }
 
+// Products implements tally.Store. The body of the loop must not call db.
+func (db *DB) Products(since, until time.Time) iter.Seq[tally.Product] {
+	return func(yield func(tally.Product) bool) {
+		db.mu.Lock()
+		defer db.mu.Unlock()
+		for _, p := range db.processes {
+			if p == nil || p.isService() || p.isAggregate() {
+				continue
+			}
+			isWithin := p.Newest >= since.UnixMilli() && p.oldest-maxFirstInterval <= until.UnixMilli()
+			if isWithin && !yield(tally.Product{Group: p.Group, Node: p.Node, IsKrakenD: p.isKrakenD()}) {
+				return
+			}
+		}
+	}
+}
+
 // FirstExport implements tally.Store.
 func (db *DB) FirstExport(selects func(binnacle.Group, binnacle.NodeID) bool) time.Time {
 	kept := db.Since()
