@@ -66,7 +66,7 @@ func (l *secretsLab) file(more string) map[string]any {
 		"version": 3, "timeout": "20s",
 		"extra_config": {"telemetry/opentelemetry": {
 			MORE "trace_sample_rate": 1, "metric_reporting_period": 1,
-			"layers": {"global": {"report_headers": true}, "proxy": {"report_headers": true}, "backend": {"traces": {"report_headers": true}}}}},
+			"layers": {"global": {"report_headers": true}, "proxy": {"report_headers": true}, "backend": {"traces": {"report_headers": true, "round_trip": true}}}}},
 		"endpoints": [
 			{"endpoint": "/orders", "input_query_strings": ["*"], "input_headers": ["*"], "backend": [
 				{"host": ["http://BACKEND"], "url_pattern": "/tides?api_key=plantedfirstkey", "group": "a"},

@@ -173,6 +173,22 @@ func (r *Route) URL(url string) string {
 	return url[:start] + strings.Join(segments, "/") + url[end:]
 }
 
+// SpanName masks the name of a span. That can have the route, which stays, or the path, as that of a stock KrakenD has.
+func (r *Route) SpanName(name string) string {
+	start := strings.IndexByte(name, '/')
+	if r == nil || r.secret == nil || start < 0 {
+		return r.Keys(name)
+	}
+	segments, i := strings.Split(name[start:], "/"), r.secret[0]
+	if i < len(segments) {
+		own, _ := parameterOf(r.segments[i])
+		if named, _ := parameterOf(segments[i]); strings.EqualFold(named, own) {
+			return r.Keys(name)
+		}
+	}
+	return name[:start] + r.URL(name[start:])
+}
+
 // begins reports whether the first n segments of a path fit those of the route.
 func (r *Route) begins(segments []string, n int) bool {
 	for i, own := range r.segments[:min(n, len(segments))] {

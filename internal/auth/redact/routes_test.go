@@ -68,3 +68,18 @@ func FuzzRoute(f *testing.F) {
 		}
 	})
 }
+
+func TestASpansNameKeepsItsRouteAndLosesItsSecret(t *testing.T) {
+	r := EndpointRoute("/verify/:token/:id")
+	for name, want := range map[string]string{
+		"/verify/12:abc/7":         "/verify/REDACTED/7",
+		"GET /verify/abc/7":        "GET /verify/REDACTED/7",
+		"GET /verify/{token}/{id}": "GET /verify/{token}/{id}",
+		"/verify/:token/:id":       "/verify/:token/:id",
+		"GET":                      "GET",
+	} {
+		if got := r.SpanName(name); got != want {
+			t.Errorf("%s: got %s; want %s", name, got, want)
+		}
+	}
+}

@@ -62,7 +62,7 @@ func (m pathMask) span(s *wire.Span) {
 		return editTexts(a.Value, func(text string) string { return m.attribute(a.Key, text) })
 	}
 	s.Attrs.Replace(mask)
-	s.Name = m.Keys(s.Name)
+	s.Name = m.SpanName(s.Name)
 	s.Message = m.Text(s.Message)
 	for i := range s.Events {
 		s.Events[i].Attrs.Replace(mask)
@@ -129,7 +129,7 @@ func (p *pass) storedPaths(s ptrace.Span, withHeaders bool) {
 		}
 	}
 	mask(s.Attributes())
-	s.SetName(m.Keys(s.Name()))
+	s.SetName(m.SpanName(s.Name()))
 	s.Status().SetMessage(m.Text(s.Status().Message()))
 	for _, e := range s.Events().All() {
 		mask(e.Attributes())

@@ -49,7 +49,11 @@ func TestStoredSecretsAreMaskedAndTheirSeriesGoOn(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			s := openStore(t, func(o *Options) { o.Dir, o.History, o.Masking = dir, history, masking.NewSeries([]byte("key")) })
+			today := func(o *Options) { o.Dir, o.History, o.Masking = dir, history, masking.NewSeries([]byte("key")) }
+			if err := openStore(t, today).Close(); err != nil { // The next start reads what this one has rewritten.
+				t.Fatal(err)
+			}
+			s := openStore(t, today)
 			export(s, now.Add(-20*time.Second), 12, 120)
 			const calls = "http_client_duration_seconds_count"
 			for expr, want := range map[string][]string{

@@ -13,11 +13,11 @@ import (
 // changes, and their streams go on with the masked points of running gateways.
 
 // maskLocked gives an attribute set that is being loaded the names that it would get today.
-func (db *DB) maskLocked(s *AttrSet) {
+func (db *DB) maskLocked(id uint32, s *AttrSet) {
 	if masked := db.o.Masking.ByValues(s.Labels); !labels.Equal(masked, s.Labels) {
 		s.Labels = masked
 		s.Key.Route = masking.Label(tally.LabelRoute, s.Key.Route)
-		db.newlyMasked = append(db.newlyMasked, maskedSet{s.id, s.encode()})
+		db.newlyMasked = append(db.newlyMasked, maskedSet{id, s.encode()})
 	}
 	s.Labels = db.o.Masking.Labels(s.Labels)
 }

@@ -127,8 +127,9 @@ func (db *DB) loadLocked() error {
 		case key[0] == keyAttrSet && len(key) == numberedKeyLength:
 			var s *AttrSet
 			s, err = decodeAttrSet(stored)
-			db.maskLocked(s)
-			s.number(bigEndian.Uint32(key[1:]))
+			id := bigEndian.Uint32(key[1:])
+			db.maskLocked(id, s)
+			s.number(id)
 			db.attrSets.add(s)
 		}
 		return err
