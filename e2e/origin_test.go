@@ -69,6 +69,7 @@ func TestOrigin(t *testing.T) {
 		}
 		return err == nil && id != ""
 	})
+	c.expectText("/v1/dependencies", `"Redis"`)
 	for right, seesText := range map[string]bool{"traces:read": true, "operator@shop": true, "operator@other": false, "consumers:read": false} {
 		token, err := c.client.CreateToken(t.Context(), api.NewToken{Kind: "api", Name: strings.NewReplacer(":", "-", "@", "-").Replace(right), Role: "viewer", Rights: []string{right}})
 		if err != nil {
@@ -89,6 +90,14 @@ func TestOrigin(t *testing.T) {
 		if strings.Contains(report, "hunter2") || strings.Contains(report, "ECONNREFUSED") != seesText {
 			t.Errorf("%s sees too much: %s", right, report)
 		}
+		behind, err := reader.Dependencies(t.Context(), time.Now().Add(-time.Hour))
+		if mayRead := right == "traces:read"; (err == nil) != mayRead || mayRead && (len(behind.Items) != 1 || behind.Items[0].To != "Redis") {
+			t.Errorf("%s sees %+v, %v behind the backends; want Redis only with all traces", right, behind, err)
+		}
+	}
+	var ofOthers api.DependencyList
+	if err := c.get("/v1/dependencies?not_group=shop", c.token("admin.token"), &ofOthers); err != nil || len(ofOthers.Items) > 0 {
+		t.Errorf("got %+v, %v behind the backends of other services", ofOthers, err)
 	}
 	if told := messages.String() + c.must("events", "-o", "json") + c.must("incidents", "-o", "json"); strings.Contains(told, "ECONNREFUSED") {
 		t.Errorf("a message or a record has the text of the error: %s", told)
@@ -113,6 +122,7 @@ func checkOneMoment(p *tab, origin string) {
 	agree("the overview")
 	p.click("incident")
 	p.wait("the incident is open", shows("origin", "Redis"))
+	p.wait("its map has the way to Redis in color", `document.querySelector('.column-behind a:not(.box-calm)')?.textContent.includes('Redis') === true`)
 	agree("the incident")
 	p.calm("an origin")
 }

@@ -107,12 +107,13 @@ var unlisted = map[string][]string{
 		"/v1/license/simulate", "/v1/managers", "/v1/me", "/v1/openapi.json", "/v1/reasons", "/v1/schema/config", "/v1/sessions",
 		"/v1/alert-settings", "/v1/receivers", "/v1/settings", "/v1/setup", "/v1/tokens",
 	},
-	"it is about one service, as a mark is":      {"/v1/marks/trial"},
-	"it is computed once for all viewers":        {"/v1/activity/stream", "/v1/overview"},
-	"a backend has its name in all services":     {"/v1/backend-names"},
-	"its matchers name the services":             {"/v1/silences/preview"},
-	"it names the one pool of a load balancer":   {"/v1/discovery/http_sd", "/v1/discovery/traefik"},
-	"it is about the one group that is deployed": {"/v1/deploys/presence"},
+	"it needs spans of backends, as in TestOrigin": {"/v1/dependencies"},
+	"it is about one service, as a mark is":        {"/v1/marks/trial"},
+	"it is computed once for all viewers":          {"/v1/activity/stream", "/v1/overview"},
+	"a backend has its name in all services":       {"/v1/backend-names"},
+	"its matchers name the services":               {"/v1/silences/preview"},
+	"it names the one pool of a load balancer":     {"/v1/discovery/http_sd", "/v1/discovery/traefik"},
+	"it is about the one group that is deployed":   {"/v1/deploys/presence"},
 }
 
 // TestServicesAreSelectedAlike gives every list the same names of two services in two environments.

@@ -19,7 +19,7 @@ const weekly: Silence = {
 
 function change(s: Silence, typed: Partial<Draft>) {
   const stored = draftOf(s, "UTC");
-  return changeOf(stored, { ...stored, ...typed }, NOW);
+  return changeOf(s, stored, { ...stored, ...typed }, NOW);
 }
 
 test.each([once, weekly])("rewording sends only the reason", (s) => {
@@ -28,6 +28,13 @@ test.each([once, weekly])("rewording sends only the reason", (s) => {
 
 test("an emptied start is now, and leaves the end alone", () => {
   expect(change(once, { start: "" })).toEqual({ starts_at: new Date(NOW).toISOString() });
+});
+
+test("a postponed silence keeps its length", () => {
+  expect(change(once, { start: "5h" })).toEqual({
+    starts_at: "2026-01-31T15:00:00.000Z",
+    ends_at: "2026-01-31T17:00:00.000Z",
+  });
 });
 
 test("a repetition ends with a whole request, and begins with a year", () => {

@@ -56,8 +56,14 @@ export function requestOf(d: Draft, now: number): Whole {
   return { ...request, ...start, duration: d.duration.trim() };
 }
 
+/** The end of a silence whose duration is left empty. One that is postponed keeps its length. */
+export function keptEnd(old: Silence, d: Draft, now: number): number {
+  const delay = old.state === "pending" ? startOf(d, now) - startOf(draftOf(old, d.zone), now) : 0;
+  return Date.parse(old.ends_at) + Math.max(0, delay);
+}
+
 /** The request for an edit. It has only what differs from the stored draft, so that the rest stays. */
-export function changeOf(stored: Draft, d: Draft, now: number): SilenceRequest {
+export function changeOf(old: Silence, stored: Draft, d: Draft, now: number): SilenceRequest {
   const whole = requestOf(d, now);
   if (stored.repeats && !d.repeats) return whole; // Only a whole request ends a repetition.
   const change: SilenceRequest = {};
@@ -67,6 +73,9 @@ export function changeOf(stored: Draft, d: Draft, now: number): SilenceRequest {
   if (d.repeats && !stored.repeats) change.ends_at = new Date(now + YEAR_MS).toISOString();
   if (!d.repeats && d.start !== stored.start) change.starts_at = new Date(startOf(d, now)).toISOString();
   if (whole.duration) change.duration = whole.duration;
+  const end = keptEnd(old, d, now);
+  if (change.starts_at && !whole.duration && end > Date.parse(old.ends_at))
+    change.ends_at = new Date(end).toISOString();
   return change;
 }
 

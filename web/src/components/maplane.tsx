@@ -9,7 +9,7 @@ import { type LinkTime, traceHref, trafficHref } from "../links";
 import { type Behind, type Box, hostsOf, type Lane, slowestOf, usersPath } from "../map";
 import { layOut, type Link, ROW } from "../maplayout";
 import { scopeOfGroups } from "../members";
-import type { Window } from "../routes";
+import { type Window, windowLabel } from "../routes";
 import type { Search } from "../search";
 import { type Store, useData } from "../store";
 import { shareOf } from "../traffic";
@@ -87,7 +87,7 @@ export function MapLane({ store, lane, title, busiest, window, time, ofIncident,
     const cells = (
       <>
         {state || <span />}
-        <Cell name="rate" label="rate" value={b.rate} text={lacksData && !b.rate ? "no data" : rateOf(b)} />
+        <Cell name="rate" value={b.rate} text={lacksData && !b.rate ? "no data" : rateOf(b)} />
         <Cell
           name="share"
           label={ofIncident ? "failed" : "of the load"}
@@ -106,7 +106,7 @@ export function MapLane({ store, lane, title, busiest, window, time, ofIncident,
     const cells = (
       <>
         <span>{b === slowest && <span class="tag">slowest</span>}</span>
-        <Cell name="rate" label="rate" value={b.rate} text={rateOf(b)} />
+        <Cell name="rate" value={b.rate} text={rateOf(b)} />
         <Cell name="failed" label="failed" value={b.counts.failed} text={ratio(shareOf(b.counts, "failed"))} />
         <Cell name="p95" label="p95" value={p95.value} text={write(p95)} bar={p95.value && p95.value / longest} />
       </>
@@ -132,7 +132,7 @@ export function MapLane({ store, lane, title, busiest, window, time, ofIncident,
   const sourceHead = (
     <>
       <h2 class="name">
-        <bdi>{title}</bdi>
+        <bdi>{title}</bdi> {!ofIncident && <span class="aside">{windowLabel(window, Date.now()).toLowerCase()}</span>}
       </h2>
       <span />
       <span>Rate</span>
@@ -167,7 +167,7 @@ function Alive({ box }: { box: Box }) {
 
 interface CellProps {
   name: string;
-  label: string;
+  label?: string;
   value: number | null | undefined;
   text: string;
   /** A part of 1. */

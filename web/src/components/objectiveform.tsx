@@ -158,12 +158,16 @@ export function ObjectiveForm({ store, now }: { store: Store; now: number }) {
             label="Endpoint, such as GET /orders/{id}"
             ifEmpty="the whole service"
             testid="objective-endpoint"
+            note={draft.name === "latency" && "This is the name of the whole service's second objective."}
           />
           <Input of={field("target")} label="Target in %" example="99.9" check={checkTarget} />
           <Select of={field("ms")} label="Latency" options={LATENCY_OPTIONS} />
           <Input of={field("window")} label="Window" example="30d" check={checkWindow} />
           <Select of={field("planned")} label="Planned harm" options={{ "": "counts", out: "is left out" }} />
         </div>
+        {isChange && !isOfChanged && (
+          <p class="aside">This is another objective. The one that you have opened stays.</p>
+        )}
       </Form>
       {isTried && got.state === "loading" && <p class="waiting">Reading the last 30 days…</p>}
       {isTried && got.state === "failed" && (

@@ -40,6 +40,10 @@ const SEVERITIES = { "": "All alerts", warning: "Warnings and critical alerts", 
 const KEPT = "stored; leave empty to keep it";
 const FORMATS = Object.fromEntries(Object.entries(KINDS).map(([format, { label }]) => [format, label]));
 const MODES = { all: "All", only: "Only these", except: "All but these" };
+const checkName = (text: string) =>
+  /^[a-z0-9][a-z0-9._-]{0,39}$/.test(text)
+    ? undefined
+    : "Enter up to 40 lower-case letters, digits and ._-, such as on-call.";
 
 /** edited is the receiver as it was when the form was opened. Without it, the form adds one. */
 export function ReceiverForm({ store, edited, onClose }: { store: Store; edited?: Receiver; onClose: () => void }) {
@@ -86,7 +90,7 @@ export function ReceiverForm({ store, edited, onClose }: { store: Store; edited?
         <NameChoice of={field("services")} label="Services" known={optionsOf(members, "service")} />
       </div>
       {takesWeekly(draft.format) && <Weekly {...form} />}
-      {!edited && <Input of={field("name")} label="Name" ifEmpty={draft.format} />}
+      {!edited && <Input of={field("name")} label="Name" ifEmpty={draft.format} check={checkName} />}
     </Form>
   );
 }

@@ -14,7 +14,17 @@ import { isSince, lookup } from "../lookup";
 import { parseMatchers, type Preset, previewPath, valueIn, withValue } from "../matchers";
 import { optionsOf } from "../members";
 import { silencesPath } from "../resources";
-import { changeOf, type Draft, draftOf, isStoredAs, newDraft, requestOf, startOf, WEEKDAYS } from "../silences";
+import {
+  changeOf,
+  type Draft,
+  draftOf,
+  isStoredAs,
+  keptEnd,
+  newDraft,
+  requestOf,
+  startOf,
+  WEEKDAYS,
+} from "../silences";
 import { managerNow, type Store, useNow } from "../store";
 import { parseAhead, parseDuration } from "../timetext";
 import { useMembers } from "./names";
@@ -50,7 +60,7 @@ export function SilenceForm({ store, subject, presets = [], edited, progress, on
   const { value: draft, seen } = form;
   const old = edited?.latest;
   const request = requestOf(draft, now);
-  const action = old ? editSilence(old.id, changeOf(seen.values, draft, now)) : addSilence(request);
+  const action = old ? editSilence(old.id, changeOf(old, seen.values, draft, now)) : addSilence(request);
   const isResult = (s: Silence): boolean =>
     old ? s.id === old.id && s.version !== seen.version : s.state !== "expired" && isSince(s.starts_at, now);
   const saved = lookup(silencesPath, (list) => list.items?.find((s) => isResult(s) && isStoredAs(draft, s)));
@@ -134,7 +144,7 @@ function Period({ of, old, now }: { of: Field<Draft>; old: Silence | undefined; 
   const start = startOf(of.value, now);
   const endAfter = (seconds: number): number => start + seconds * 1000;
   const seconds = parseDuration(of.value.duration.trim());
-  const end = seconds === undefined ? parseTime(old?.ends_at) : endAfter(seconds);
+  const end = seconds === undefined ? old && keptEnd(old, of.value, now) : endAfter(seconds);
   const hasBegun = old !== undefined && old.state !== "pending";
   const checkStart = (text: string) =>
     parseAhead(text, now) === undefined ? "Enter a time such as 2h, 22:00 or 2030-01-02 22:00." : undefined;
@@ -143,7 +153,7 @@ function Period({ of, old, now }: { of: Field<Draft>; old: Silence | undefined; 
       <Input
         of={of.field("duration")}
         label={hasBegun ? "Duration from now" : "Duration"}
-        ifEmpty={old && "the end stays"}
+        ifEmpty={old && (hasBegun ? "the end stays" : "the length stays if it is postponed")}
         example="30m, 2h or 1d"
         check={duration(
           (s) => endAfter(s) > Math.max(start, now),

@@ -108,7 +108,7 @@ const COLUMNS: Column<EndpointDiff>[] = [
   },
   { key: "what", label: "Change", sort: (e) => e.change, cell: (e) => markLoss(e.change + (e.fields?.length ? `, ${plural(e.fields.length, "value")}` : ""), e) },
   { key: "requests", label: "Requests, 24 h", figure: (e) => figure(COUNT, trafficOf(e)?.requests), dress: markLoss },
-  { key: "rate", label: "Mean", figure: (e) => figure(RATE, trafficOf(e)?.requests_per_second) },
+  { key: "rate", label: "Mean, 24 h", figure: (e) => figure(RATE, trafficOf(e)?.requests_per_second) },
   { key: "errors", label: "Errors", title: "Counted by status: all responses from 500 on", figure: (e) => figure(SHARE, trafficOf(e)?.error_ratio) },
 ];
 
