@@ -62,6 +62,11 @@ func TestATeamNamesItsBackends(t *testing.T) {
 		})
 	}
 	l.awaitOutput(`\(status 503\) at `+l.labels, "requests", "--backend", "labels", "--limit", "1")
+	for _, command := range [][]string{{"traffic", "--backend"}, {"requests", "--backend"}, {"backends", "show"}} {
+		if stdout, stderr, code := l.cli(append(command, "crat")...); code == 0 || !strings.Contains(stderr, `"crat"`) {
+			t.Errorf("%v: got %d with %s%s; want an error for an unknown backend", command, code, stdout, stderr)
+		}
+	}
 	l.awaitOutput(`No gateway has called 127.0.0.41\.`, "backends", "name", "typo", "127.0.0.41")
 	t.Run("on the page", func(t *testing.T) { l.renameOnPage(newTab(t, chromium.Start(t), l.cluster)) })
 }

@@ -101,10 +101,10 @@ func newBackendsUnname(conn *connection) *cobra.Command {
 }
 
 // backendOrName returns the one backend that a text means. Otherwise it returns the text, if the manager can read
-// that: the name of several hosts, or a port that is not counted by itself.
+// that: the name of several hosts, a qualified name, or a port that is not counted by itself.
 func backendOrName(ctx context.Context, c *api.Client, text string) (_ binnacle.BackendID, isCounted bool, _ error) {
 	id, err := backendID(ctx, c, text)
-	_, isUnknown := errors.AsType[usageError](err)
+	unknown, isUnknown := errors.AsType[usageError](err)
 	if err != nil && !isUnknown {
 		return "", false, err
 	}
@@ -118,10 +118,10 @@ func backendOrName(ctx context.Context, c *api.Client, text string) (_ binnacle.
 	}
 	isAmong := slices.ContainsFunc(hosts, func(h api.NamedHost) bool { return h.Host == id || h.CountedAs == id || string(h.Host) == text })
 	switch {
-	case isUnknown && (len(hosts) > 0 || strings.Contains(text, ":")), len(hosts) > 1 && isAmong:
+	case isUnknown && (len(hosts) > 0 || strings.ContainsAny(text, ":/")), len(hosts) > 1 && isAmong:
 		return binnacle.BackendID(text), false, nil
 	case isUnknown:
-		return "", false, err
+		return "", false, unknown
 	}
 	return id, true, nil
 }

@@ -37,26 +37,40 @@ type outages struct {
 	lasted time.Duration
 }
 
+const byGroupAndBackend = "group,backend"
+
+// isOfOtherProgram reports whether the groups of an incident call the hosts of a name, which are something else there.
+func isOfOtherProgram(in api.Incident, all, named []api.TrafficRow) bool {
+	isOfIncident := func(row api.TrafficRow) bool { return slices.Contains(in.Groups, row.Group) }
+	callsHost := func(row api.TrafficRow) bool {
+		return isOfIncident(row) && slices.ContainsFunc(named, func(own api.TrafficRow) bool { return own.Backend == row.Backend })
+	}
+	return slices.ContainsFunc(all, callsHost) && !slices.ContainsFunc(named, isOfIncident)
+}
+
 // showOutages prints those of some incidents that name a backend. A name without a port stands for all ports.
 func (conn *connection) showOutages(ctx context.Context, cmd *cobra.Command, c *api.Client, typed string, of api.Filters, list []api.Incident, since, until time.Time) error {
-	calls, err := c.Traffic(ctx, api.TrafficQuery{By: api.ByBackend, Since: since, Until: until, Brief: true, Filters: of})
+	calls, err := c.Traffic(ctx, api.TrafficQuery{By: byGroupAndBackend, Since: since, Until: until, Brief: true, Filters: of})
 	if err != nil {
 		return err
 	}
 	b := askedBackend{typed: typed}
 	var known []string
 	for _, row := range calls.Rows {
-		known = append(known, string(row.Backend))
+		if !slices.Contains(known, string(row.Backend)) {
+			known = append(known, string(row.Backend))
+		}
 		if b.isMeant(row.Backend) || row.Service == typed {
 			b.rows = append(b.rows, row)
 		}
 	}
 	if !slices.ContainsFunc(b.rows, func(row api.TrafficRow) bool { return b.isMeant(row.Backend) }) {
-		resolved, err := c.Traffic(ctx, api.TrafficQuery{By: api.ByBackend, Backend: binnacle.BackendID(typed), Since: since, Until: until, Brief: true, Filters: of})
+		resolved, err := c.Traffic(ctx, api.TrafficQuery{By: byGroupAndBackend, Backend: binnacle.BackendID(typed), Since: since, Until: until, Brief: true, Filters: of})
 		if err != nil {
 			return err
 		}
 		b.take(resolved)
+		list = slices.DeleteFunc(list, func(in api.Incident) bool { return isOfOtherProgram(in, calls.Rows, resolved.Rows) })
 	}
 	var undecided int
 	list = slices.DeleteFunc(list, func(in api.Incident) bool {

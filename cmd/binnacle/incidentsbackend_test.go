@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 )
 
@@ -19,5 +20,14 @@ func TestOutagesOfABackend(t *testing.T) {
 	}, minute(0), minute(100)).String()
 	if want := "was down or failing 3 times, for about 18m0s in all, and was slow in 1 incident."; got != want {
 		t.Errorf("got %q; want %q", got, want)
+	}
+}
+
+func TestStagingsNameSelectsNoIncidentOfProduction(t *testing.T) {
+	all := []api.TrafficRow{{Group: "production", Backend: "billing"}, {Group: "staging", Backend: "billing"}}
+	for group, want := range map[binnacle.Group]bool{"production": true, "staging": false, "renamed": false} {
+		if got := isOfOtherProgram(api.Incident{Groups: []binnacle.Group{group}}, all, all[1:]); got != want {
+			t.Errorf("%s: got %v; want %v", group, got, want)
+		}
 	}
 }

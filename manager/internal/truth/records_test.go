@@ -1,6 +1,7 @@
 package truth
 
 import (
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -81,5 +82,50 @@ func TestABackendThatGainsANamespaceKeepsItsNameAndItsVersions(t *testing.T) {
 		w.versions["production billing"] = []string{"3.0"}
 		w.serve(minute)
 		w.wantDeploys("krakend (production): billing 1.0 to 2.0 at [/billing]", "krakend (production): billing 2.0 to 3.0 at [/billing]")
+	})
+}
+
+func TestAVersionThatFollowsTheHarmIsNotItsCause(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newTracedWorld(t)
+		defer w.stop()
+		w.serve(5 * minute)
+		w.versions["production orders"] = []string{"2.0"}
+		w.broken["production orders"] = true
+		w.broken["production billing"] = true
+		w.serve(2 * minute)
+		w.versions["production billing"] = []string{"1.1"}
+		w.serve(3 * minute)
+
+		blamed := map[string]string{}
+		for _, in := range get[api.List[api.Incident]](w.manager, "/v1/incidents").Items {
+			for _, o := range in.Origins {
+				blamed[o.Service] = o.Only.Version
+			}
+		}
+		if got, want := fmt.Sprint(blamed), "map[billing: orders:2.0]"; got != want {
+			t.Errorf("got %s; want %s", got, want)
+		}
+	})
+}
+
+func TestTheFirstBackendWithANameHasAQualifiedOneToo(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newTracedWorld(t)
+		defer w.stop()
+		w.namespace = "pay"
+		w.serve(3 * minute)
+
+		names := w.manager.pipeline.BackendNames.Directory()
+		for typed, want := range map[string]string{"pay/billing": "[billing]", "search/billing": "[]", "-/billing": "[]"} {
+			if got := fmt.Sprint(names.Namesakes(typed)); got != want {
+				t.Errorf("%s selects %s; want %s", typed, got, want)
+			}
+		}
+		if got := get[api.Deploy](w.manager, "/v1/deploys/%d", w.record("pay/billing", "2.0")).OfBackend.Backend; got != "billing" {
+			t.Errorf("got a record of %q; want one of billing", got)
+		}
 	})
 }

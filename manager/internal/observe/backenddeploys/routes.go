@@ -142,6 +142,9 @@ func (s *Service) parseBackend(typed string) (_ string, isValid bool) {
 	if isKnown(typed) {
 		return typed, true
 	}
+	if name := s.o.Names().Held(typed); name != "" {
+		return name, true
+	}
 	if backend, isValid := backendnames.ParseBackend(typed); isValid {
 		return string(backend), true
 	}

@@ -231,8 +231,9 @@ func (d *Directory) Namesakes(typed string) (names []string) {
 	if d == nil {
 		return nil
 	}
+	held := d.Held(typed)
 	for name := range d.hosts {
-		if Selects(typed, name) {
+		if name == held || Selects(typed, name) {
 			names = append(names, name)
 		}
 	}

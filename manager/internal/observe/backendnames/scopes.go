@@ -129,6 +129,14 @@ func (d *Directory) NameOfService(environment string, backend identity.Service) 
 	return d.scopes.holders.NameOf(environment, backend)
 }
 
+// Held returns the plain name of the backend that a qualified name means, or "" unless that is the first with its name.
+func (d *Directory) Held(qualified string) string {
+	if d == nil || d.scopes == nil || d.scopes.holders == nil {
+		return ""
+	}
+	return d.scopes.holders.Held(qualified)
+}
+
 // Without returns in order the groups whose spans show calls to a host of a name, where that host is something else.
 func (d *Directory) Without(name string) (groups []binnacle.Group) {
 	if d == nil || d.scopes == nil {

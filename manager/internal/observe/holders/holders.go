@@ -191,6 +191,26 @@ func (b *Book) Qualified(name string) (s identity.Service, found bool) {
 	return s, found
 }
 
+// Held returns the plain name of the service that a qualified name means, if that holds it in every scope.
+func (b *Book) Held(qualified string) (name string) {
+	s, isQualified := identity.ParseQualified(qualified)
+	if !isQualified {
+		return ""
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for k, e := range b.claims {
+		if k.name != s.Name {
+			continue
+		}
+		if e.Holder.Namespace != s.Namespace {
+			return ""
+		}
+		name = s.Name
+	}
+	return name
+}
+
 // Pass gives a name to the service that its holder has become. former is the zero value if that is a service of its own.
 func (b *Book) Pass(scope string, holder, former identity.Service) {
 	b.mu.Lock()

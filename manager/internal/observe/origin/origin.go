@@ -172,6 +172,25 @@ func (b *baseline) confinement(votes []vote, callsMore bool) api.ServicePart {
 	return api.ServicePart{}
 }
 
+// ClearLaterVersions takes the version out of each origin whose harm began with another. first has the first harmed requests.
+func ClearLaterVersions(origins []api.IncidentOrigin, first []*Request) {
+	for i, o := range origins {
+		var versions []string
+		for v := range visitsOf(first...) {
+			if v.Service == o.Only.Service {
+				versions = append(versions, v.Version)
+			}
+		}
+		if len(versions) < MinTraces || slices.Contains(versions, o.Only.Version) {
+			continue
+		}
+		origins[i].Only.Version = ""
+		if o.Only.Instance == "" {
+			origins[i].Only = api.ServicePart{}
+		}
+	}
+}
+
 // standsOut returns the value that nearly all harmed visits have, if those of other requests differ.
 func standsOut(harmed []api.ServicePart, others []*Request, field func(api.ServicePart) string) string {
 	value, n := commonest(harmed, field)

@@ -23,6 +23,8 @@ const (
 	recently = 15 * time.Minute
 	// onsetWithin is how much earlier than its recorded start an incident may have begun.
 	onsetWithin = 20 * time.Second
+	// A version that no harmed request has reached in the firstHarm is not what began it.
+	firstHarm = 30 * time.Second
 )
 
 // Traces reads requests with their traces; see requests.Scanner.
@@ -71,13 +73,18 @@ func (s Sources) Origins(ctx context.Context, in Inquiry, now time.Time) (found 
 			sample.Failed = append(sample.Failed, r.read(ctx, h, in.HealthyUntil.Add(-recently), in.HealthyUntil.Add(-onsetWithin))...)
 		}
 	}
-	switch {
-	case r.err != nil:
+	if r.err != nil {
 		return nil, newest, r.err
-	case in.Harms[0].MinDuration > 0:
-		return origin.OfDelay(sample), newest, nil
 	}
-	return origin.OfErrors(sample), newest, nil
+	analyze := origin.OfErrors
+	if in.Harms[0].MinDuration > 0 {
+		analyze = origin.OfDelay
+	}
+	found = analyze(sample)
+	if slices.ContainsFunc(found, func(o api.IncidentOrigin) bool { return o.Only.Version != "" }) {
+		origin.ClearLaterVersions(found, r.read(ctx, in.Harms[0], in.Since, timerange.Earlier(in.Since.Add(firstHarm), r.until)))
+	}
+	return found, newest, r.err
 }
 
 func byStart(a, b *origin.Request) int { return a.Start().Compare(b.Start()) }

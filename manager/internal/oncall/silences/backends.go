@@ -71,7 +71,9 @@ func (m *matcher) namesCallee(names *backendnames.Directory, c callee) bool {
 	if id := binnacle.BackendID(typed); id == c.address || id == backendnames.HostOf(c.counted) {
 		return true
 	}
-	return !isHost && backendnames.Selects(typed, names.NameOf(c.address)) && names.IsName(typed)
+	name := names.NameOf(c.address)
+	isSelected := backendnames.Selects(typed, name) || name != "" && names.Held(typed) == name
+	return !isHost && isSelected && names.IsName(typed)
 }
 
 // problemOfBackend returns "" if a matcher names a backend that is known.
