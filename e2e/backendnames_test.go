@@ -63,8 +63,8 @@ func TestATeamNamesItsBackends(t *testing.T) {
 	}
 	l.awaitOutput(`\(status 503\) at `+l.labels, "requests", "--backend", "labels", "--limit", "1")
 	for _, command := range [][]string{{"traffic", "--backend"}, {"requests", "--backend"}, {"backends", "show"}} {
-		if stdout, stderr, code := l.cli(append(command, "crat")...); code == 0 || !strings.Contains(stderr, `"crat"`) {
-			t.Errorf("%v: got %d with %s%s; want an error for an unknown backend", command, code, stdout, stderr)
+		if stdout, stderr, _ := l.cli(append(command, "crat")...); strings.Contains(stdout, "127.0.0.") || !strings.Contains(stderr, `"crat"`) {
+			t.Errorf("%v: got %s%s; want no traffic, and the name of the unknown backend", command, stdout, stderr)
 		}
 	}
 	l.awaitOutput(`No gateway has called 127.0.0.41\.`, "backends", "name", "typo", "127.0.0.41")

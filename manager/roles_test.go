@@ -90,6 +90,7 @@ var oneGroup = map[string]bool{
 	"GET /v1/rollouts":          true, // likewise
 	"POST /v1/login-codes":      true,
 	"GET /v1/license/simulate":  false,
+	"GET /v1/dependencies":      false,
 	"GET /jaeger/api/":          true, // it gets the spans of its group
 	"GET /api/traces":           true,
 	"GET /v1/requests":          true,

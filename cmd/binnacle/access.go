@@ -283,7 +283,7 @@ func completeContexts(*cobra.Command, []string, string) ([]string, cobra.ShellCo
 	return out, cobra.ShellCompDirectiveNoFileComp
 }
 
-// backendID finds a backend by id, or by its host where that is clear.
+// backendID finds a backend by id, or by its host where that is clear. It returns "" if none has been called lately.
 func backendID(ctx context.Context, c *api.Client, s string) (binnacle.BackendID, error) {
 	bs, err := c.Backends(ctx)
 	if err != nil {
@@ -300,7 +300,7 @@ func backendID(ctx context.Context, c *api.Client, s string) (binnacle.BackendID
 	}
 	switch len(found) {
 	case 0:
-		return "", usageError{fmt.Errorf("no node has called a backend %q: `binnacle backends` lists them", s)}
+		return "", nil
 	case 1:
 		return found[0], nil
 	}

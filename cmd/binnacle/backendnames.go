@@ -100,13 +100,12 @@ func newBackendsUnname(conn *connection) *cobra.Command {
 	}
 }
 
-// backendOrName returns the one backend that a text means. Otherwise it returns the text, if the manager can read
-// that: the name of several hosts, a qualified name, or a port that is not counted by itself.
+// backendOrName returns the one backend that a text means. Otherwise it returns the text for the manager to read: a
+// name, a port that is not counted by itself, or a backend of the past.
 func backendOrName(ctx context.Context, c *api.Client, text string) (_ binnacle.BackendID, isCounted bool, _ error) {
-	id, err := backendID(ctx, c, text)
-	unknown, isUnknown := errors.AsType[usageError](err)
-	if err != nil && !isUnknown {
-		return "", false, err
+	id, unclear := backendID(ctx, c, text)
+	if _, isAmbiguous := errors.AsType[usageError](unclear); unclear != nil && !isAmbiguous {
+		return "", false, unclear
 	}
 	names, err := c.BackendNames(ctx)
 	if err != nil {
@@ -118,10 +117,10 @@ func backendOrName(ctx context.Context, c *api.Client, text string) (_ binnacle.
 	}
 	isAmong := slices.ContainsFunc(hosts, func(h api.NamedHost) bool { return h.Host == id || h.CountedAs == id || string(h.Host) == text })
 	switch {
-	case isUnknown && (len(hosts) > 0 || strings.ContainsAny(text, ":/")), len(hosts) > 1 && isAmong:
+	case unclear != nil && len(hosts) == 0:
+		return "", false, unclear
+	case id == "", len(hosts) > 1 && isAmong:
 		return binnacle.BackendID(text), false, nil
-	case isUnknown:
-		return "", false, unknown
 	}
 	return id, true, nil
 }

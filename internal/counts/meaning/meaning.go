@@ -85,17 +85,27 @@ func Has(m *wire.Metric, d *dialect.Dialect) bool {
 }
 
 // ServiceOf returns the service that a resource states.
-func ServiceOf(attrs wire.Attrs) identity.Service {
-	return identity.Service{
-		Namespace:   Text(attrs, identity.AttrNamespace),
-		Name:        Text(attrs, identity.AttrName),
-		Environment: Text(attrs, dialect.EnvironmentAttributes...),
-	}
-}
+func ServiceOf(attrs wire.Attrs) identity.Service { return copyService(ViewInstance(attrs).Service) }
 
 // InstanceOf returns the instance that a resource states.
-func InstanceOf(attrs wire.Attrs) identity.Instance {
-	return identity.Instance{Service: ServiceOf(attrs), ID: Text(attrs, identity.AttrInstance)}
+func InstanceOf(attrs wire.Attrs) identity.Instance { return CopyInstance(ViewInstance(attrs)) }
+
+// ViewInstance is InstanceOf without copies. Its texts last only as long as the request.
+func ViewInstance(attrs wire.Attrs) (i identity.Instance) {
+	i.Namespace = view(attrs, identity.AttrNamespace)
+	i.Name = view(attrs, identity.AttrName)
+	i.Environment = view(attrs, dialect.EnvironmentAttributes...)
+	i.ID = view(attrs, identity.AttrInstance)
+	return i
+}
+
+// CopyInstance is Copy for each text of an instance.
+func CopyInstance(i identity.Instance) identity.Instance {
+	return identity.Instance{Service: copyService(i.Service), ID: Copy(i.ID)}
+}
+
+func copyService(s identity.Service) identity.Service {
+	return identity.Service{Namespace: Copy(s.Namespace), Name: Copy(s.Name), Environment: Copy(s.Environment)}
 }
 
 // SenderOf returns the ID under which the traffic of a resource is shown.
@@ -219,10 +229,12 @@ type lookup interface {
 }
 
 // Text returns a bounded copy of the first of some attributes that is set.
-func Text[A lookup](attrs A, names ...string) string {
+func Text[A lookup](attrs A, names ...string) string { return Copy(view(attrs, names...)) }
+
+func view[A lookup](attrs A, names ...string) string {
 	for _, name := range names {
 		if v, ok := attrs.Get(name); ok {
-			return Copy(v.View())
+			return v.View()
 		}
 	}
 	return ""

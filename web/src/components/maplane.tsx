@@ -132,14 +132,15 @@ export function MapLane({ store, lane, title, busiest, window, time, ofIncident,
   const sourceHead = (
     <>
       <h2 class="name">
-        <bdi>{title}</bdi> {!ofIncident && <span class="aside">{windowLabel(window, Date.now()).toLowerCase()}</span>}
+        <bdi>{title}</bdi>
       </h2>
       <span />
       <span>Rate</span>
       <span>{ofIncident ? "Failed" : "Load"}</span>
     </>
   );
-  const backendHead = ["Backends", "", "Calls", "Failed", "p95"].map((text) => <span key={text}>{text}</span>);
+  const range = ofIncident ? "" : `, ${windowLabel(window, Date.now()).toLowerCase()}`;
+  const backendHead = [`Backends${range}`, "", "Calls", "Failed", "p95"].map((text) => <span key={text}>{text}</span>);
   const noCalls = <li class="aside">No calls to backends are counted in this range.</li>;
   const sample = `Behind them${examined ? `, in ${plural(examined, "trace")} each` : ""}${hidden ? `; ${hidden} more` : ""}`;
   return (

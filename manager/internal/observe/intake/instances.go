@@ -7,6 +7,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/identity"
+	"github.com/binnacle-project/binnacle/internal/counts/meaning"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 )
 
@@ -61,11 +62,16 @@ func (n *instances) addLocked(i *instance) {
 	n.changed = true
 }
 
-// ofMetrics notes an export, and returns the name of its instance and whether that is its label too.
+// ofMetrics notes an export, and returns the name of its instance and whether that is its label too. It keeps
+// no text of the request.
 func (n *instances) ofMetrics(of identity.Instance, arrived time.Time) (name string, isLabel bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	i := n.all[of]
+	if i == nil {
+		of = meaning.CopyInstance(of)
+		i = n.all[of]
+	}
 	if i == nil {
 		if len(n.all) >= maxProcesses {
 			return of.ID, false

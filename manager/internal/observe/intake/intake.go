@@ -142,7 +142,7 @@ func (in *Intake) nameMetrics(o binnacle.Origin, res *wire.Resource, arrived tim
 	if o.Managed || !o.Peer.IsValid() {
 		return
 	}
-	stated := meaning.InstanceOf(res.Attrs)
+	stated := meaning.ViewInstance(res.Attrs)
 	name, isLabel := in.instances.ofMetrics(stated, arrived)
 	if isLabel {
 		renamed.add(&res.Attrs, res.Names().Instance, name)
