@@ -216,7 +216,7 @@ export function dependenciesNeed(w: Window, scope: Search = {}): Need<Dependency
   const MINUTE = 60;
   // The range of an incident grows with each step.
   const whole = w.kind === "live" ? w : fixed(Math.floor(w.from / MINUTE) * MINUTE, Math.ceil(w.to / MINUTE) * MINUTE);
-  return { path: during("/v1/dependencies", whole, scope), every: w.kind === "live" ? 60_000 : 0, costly: true };
+  return { path: during("/v1/dependencies", whole, scope), every: w.kind === "live" ? 300_000 : 0, costly: true };
 }
 
 /** The endpoints whose requests pass what the visitor points at. */

@@ -55,7 +55,8 @@ export function layOut({ sources, backends, behind }: Lane, busiest: number): La
       const [own, joint] = [(i + (rows - boxes.length + 1) / 2) * ROW, edge + widthOf(b) / 2];
       middles.set(b.id, own);
       edge += widthOf(b);
-      const link = { width: Math.max(THINNEST, widthOf(b)), rate: b.rate, tone: b.tone };
+      // In color, the link of a gateway that is down would seem to lead to the backend that fails.
+      const link = { width: Math.max(THINNEST, widthOf(b)), rate: b.rate, tone: b.node ? undefined : b.tone };
       if (isSource) return { ...link, from: b.id, d: curve(0, own, JOINT, joint) };
       return { ...link, to: b.id, d: curve(JOINT, joint, 100, own) };
     });
