@@ -16,7 +16,7 @@ import (
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
 	"go.opentelemetry.io/otel/propagation"
-	"go.opentelemetry.io/otel/sdk/resource"
+	sdkresource "go.opentelemetry.io/otel/sdk/resource"
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 
 	"github.com/binnacle-project/binnacle/api"
@@ -27,7 +27,7 @@ import (
 func tracedHandler(t *testing.T, c *cluster, namespace, version string) http.Handler {
 	exporter := must(otlptracehttp.New(t.Context(), otlptracehttp.WithEndpointURL(c.otlp+"/v1/traces"),
 		otlptracehttp.WithHeaders(map[string]string{"Authorization": "Bearer " + c.token("otlp.token")})))
-	provider := sdktrace.NewTracerProvider(sdktrace.WithSyncer(exporter), sdktrace.WithResource(resource.NewSchemaless(
+	provider := sdktrace.NewTracerProvider(sdktrace.WithSyncer(exporter), sdktrace.WithResource(sdkresource.NewSchemaless(
 		attribute.String("service.name", "api"), attribute.String("service.namespace", namespace), attribute.String("service.version", version))))
 	ok := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
 	return otelhttp.NewHandler(ok, "api", otelhttp.WithTracerProvider(provider), otelhttp.WithPropagators(propagation.TraceContext{}))
