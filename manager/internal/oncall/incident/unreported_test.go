@@ -118,7 +118,7 @@ func (s *site) export(e *exporter, since time.Time) {
 	res := wire.Resource{Metrics: []wire.Metric{{Scope: binnacle.ScopeGateway, Name: binnacle.MetricServerDuration}}}
 	res.Attrs.Put("service.name", "edge")
 	res.Attrs.Put("service.instance.id", string(e.Node))
-	s.addresses.NoteMetrics(meaning.AddressKey(e.Origin, res.Attrs), e.Peer)
+	s.addresses.NoteMetrics(meaning.AddressKey(e.Origin, res.Names()), e.Peer)
 	if _, err := s.senders.WriteMetrics(s.t.Context(), e.Origin, &wire.Metrics{Resources: []wire.Resource{res}}); err != nil {
 		s.t.Fatal(err)
 	}
