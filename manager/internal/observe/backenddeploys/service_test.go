@@ -239,7 +239,7 @@ func TestNamesakesAtOneEndpointPartIfBothGoOn(t *testing.T) {
 					s.follow([]sighting{{process: process{service: one}, endpoint: "GET /home", at: time.Now()}}, time.Now())
 				}
 			}
-			return s.o.Holders.NameOf("", plain) + " " + s.o.Holders.NameOf("", qualified)
+			return s.o.Holders.Table().NameOf("", plain) + " " + s.o.Holders.Table().NameOf("", qualified)
 		}
 		serve(5, plain)
 		got := []string{serve(5, plain, qualified), serve(20, qualified), serve(20, plain), serve(20, plain, qualified)}

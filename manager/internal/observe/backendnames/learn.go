@@ -201,8 +201,9 @@ func (l *Learner) callsOf(ctx context.Context, at groupLookup, now time.Time) (s
 	if at.route == "" {
 		q.Backend = at.backend
 	}
+	held := l.Names.Holders.Table()
 	err := l.Traces.Scan(ctx, q, func(k api.KeptRequest, td ptrace.Traces) bool {
-		if r := origin.Read(td, k, l.Names.Holders.NameOf); r != nil {
+		if r := origin.Read(td, k, held.NameOf); r != nil {
 			sample = append(sample, r)
 		}
 		return len(sample) < sampleSize

@@ -19,7 +19,7 @@ import (
 // scopes has what all directories of one moment are made of.
 type scopes struct {
 	team     map[string]given
-	holders  *holders.Book
+	holders  holders.Table
 	services services.Directory
 	heirs    services.Heirs
 	// byGroup has the sightings under the present groups. ofAll has those of version 0.10, which have no group.
@@ -30,8 +30,8 @@ type scopes struct {
 }
 
 // newDirectory returns the directory of all groups.
-func newDirectory(team map[string]given, sightings map[string]sighting, known services.Directory, book *holders.Book) *Directory {
-	s := &scopes{team: team, holders: book, services: known, heirs: known.Heirs(), byGroup: map[binnacle.Group][]sighting{}}
+func newDirectory(team map[string]given, sightings map[string]sighting, known services.Directory, held holders.Table) *Directory {
+	s := &scopes{team: team, holders: held, services: known, heirs: known.Heirs(), byGroup: map[binnacle.Group][]sighting{}}
 	for _, one := range sightings {
 		if one.Group == nil {
 			s.ofAll = append(s.ofAll, one)
@@ -123,7 +123,7 @@ func (s *scopes) environmentOf(g binnacle.Group) string {
 
 // NameOfService is an origin.Namer.
 func (d *Directory) NameOfService(environment string, backend identity.Service) string {
-	if d == nil || d.scopes == nil || d.scopes.holders == nil {
+	if d == nil || d.scopes == nil {
 		return backend.Name
 	}
 	return d.scopes.holders.NameOf(environment, backend)
@@ -131,7 +131,7 @@ func (d *Directory) NameOfService(environment string, backend identity.Service) 
 
 // Held returns the plain name of the backend that a qualified name means, or "" unless that is the first with its name.
 func (d *Directory) Held(qualified string) string {
-	if d == nil || d.scopes == nil || d.scopes.holders == nil {
+	if d == nil || d.scopes == nil {
 		return ""
 	}
 	return d.scopes.holders.Held(qualified)

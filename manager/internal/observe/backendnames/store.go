@@ -131,14 +131,16 @@ func (s *Store) Directory() *Directory {
 		return last.Directory
 	}
 	var known services.Directory
+	var held holders.Table
 	if len(sightings) > 0 {
 		known = s.services()
+		held = s.Holders.Table()
 	}
 	next := snapshot{given: team, sightings: sightings, made: time.Now()}
-	if isCurrent && reflect.DeepEqual(known, last.scopes.services) {
+	if isCurrent && reflect.DeepEqual(known, last.scopes.services) && reflect.DeepEqual(held, last.scopes.holders) {
 		next.Directory = last.Directory
 	} else {
-		next.Directory = newDirectory(team, sightings, known, s.Holders)
+		next.Directory = newDirectory(team, sightings, known, held)
 	}
 	s.latest.Store(&next)
 	return next.Directory

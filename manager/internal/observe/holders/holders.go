@@ -174,14 +174,6 @@ func (b *Book) Find(scope, name string) (_ Claim, found bool) {
 	return e.Claim, true
 }
 
-// NameOf returns what a service is called, without a claim.
-func (b *Book) NameOf(scope string, s identity.Service) string {
-	if c, found := b.Find(scope, s.Name); found {
-		return c.NameOf(s)
-	}
-	return s.Name
-}
-
 // Qualified returns the namespace and the name behind a qualified name.
 func (b *Book) Qualified(name string) (s identity.Service, found bool) {
 	b.mu.Lock()
@@ -189,26 +181,6 @@ func (b *Book) Qualified(name string) (s identity.Service, found bool) {
 	s, found = b.qualified[name]
 	s.Environment = ""
 	return s, found
-}
-
-// Held returns the plain name of the service that a qualified name means, if that holds it in every scope.
-func (b *Book) Held(qualified string) (name string) {
-	s, isQualified := identity.ParseQualified(qualified)
-	if !isQualified {
-		return ""
-	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for k, e := range b.claims {
-		if k.name != s.Name {
-			continue
-		}
-		if e.Holder.Namespace != s.Namespace {
-			return ""
-		}
-		name = s.Name
-	}
-	return name
 }
 
 // Pass gives a name to the service that its holder has become. former is the zero value if that is a service of its own.

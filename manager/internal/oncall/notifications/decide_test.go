@@ -20,10 +20,11 @@ import (
 const people, programs = alerting.People, alerting.Programs
 
 func TestFactsAndListsArePlainData(t *testing.T) {
-	const compiledPattern = "silences.matcher.names"
+	// Both only remember the results of pure functions.
+	const compiledPattern, builtDirectories = "silences.matcher.names", "backendnames.scopes.directories"
 
-	testkit.PlainData[Facts](t, compiledPattern)
-	testkit.PlainData[List](t, compiledPattern)
+	testkit.PlainData[Facts](t, compiledPattern, builtDirectories)
+	testkit.PlainData[List](t, compiledPattern, builtDirectories)
 }
 
 func TestAnIncidentNeedsNoEvaluationOfARule(t *testing.T) {

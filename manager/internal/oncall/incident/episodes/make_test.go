@@ -30,7 +30,7 @@ func TestThePackageHasNoClockLockOrIO(t *testing.T) {
 }
 
 func TestFactsAndStatesArePlainData(t *testing.T) {
-	testkit.PlainData[Facts](t)
+	testkit.PlainData[Facts](t, "backendnames.scopes.directories") // It only remembers the results of a pure function.
 	testkit.PlainData[State](t)
 }
 
