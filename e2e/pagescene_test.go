@@ -153,11 +153,11 @@ func (s *pageScene) endpoints(ordersHost, searchHost string, isHarmed bool) []ob
 		s.t.Cleanup(backend.Close)
 		return backend.URL
 	}
-	orders := serve(ordersHost, func(w http.ResponseWriter, _ *http.Request) {
+	orders := serve(ordersHost, func(w http.ResponseWriter, r *http.Request) {
 		if isHarmed && s.isSlow.Load() {
 			time.Sleep(sceneDelay) // Real time: the backend is slow.
 		}
-		if isHarmed && s.fails.Load() {
+		if isHarmed && s.fails.Load() && r.URL.Path != sparedPath {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
 		fmt.Fprint(w, `{"order":1}`)
@@ -214,6 +214,9 @@ func (s *pageScene) members() []api.ServiceMember {
 	return must(s.client.Services(s.t.Context(), "")).Items
 }
 
+// sparedPath never fails. Only the second revision of the nodes calls another, so its rollback ends their outage.
+const sparedPath = "/spared"
+
 // startNodes starts two nodes with API keys. It returns a function that rolls out another revision.
 func (s *pageScene) startNodes(ordersHost, searchHost string) (rollOut func()) {
 	conf := consumersConfig(s.t, sceneConsumers...)
@@ -222,6 +225,12 @@ func (s *pageScene) startNodes(ordersHost, searchHost string) (rollOut func()) {
 		e["extra_config"] = object{"auth/api-keys": object{"roles": []string{"orders"}}}
 	}
 	conf["endpoints"] = endpoints
+	callOrdersAt := func(path string) {
+		for _, e := range []object{endpoints[0], endpoints[2]} {
+			e["backend"].([]object)[0]["url_pattern"] = path
+		}
+	}
+	callOrdersAt(sparedPath)
 	push := func() api.CreatedRevision {
 		return must(s.client.CreateRevision(s.t.Context(), binnacle.DefaultGroup, api.NewRevision{Config: must(json.Marshal(conf))}))
 	}
@@ -233,6 +242,7 @@ func (s *pageScene) startNodes(ordersHost, searchHost string) (rollOut func()) {
 	}
 	return func() {
 		endpoints[1]["timeout"] = "50s"
+		callOrdersAt("/")
 		must(s.client.StartRollout(s.t.Context(), binnacle.DefaultGroup, api.NewRollout{Revision: push().Number}))
 		s.waitApplied()
 	}
