@@ -442,7 +442,8 @@ func TestLeavingLetsGo(t *testing.T) {
 		defer f.mu.Unlock()
 		return f.streams == 0
 	})
-	eval[chromedp.Void](p, `history.back()`) // may bring the kept page back, which loads nothing
+	// This may bring the kept page back, which loads nothing. The call returns first, or leaving could cut off its answer.
+	eval[chromedp.Void](p, `void setTimeout(() => history.back())`)
 	p.wait("the page is live again on the way back", live)
 }
 
