@@ -82,6 +82,8 @@ const (
 	ServiceHealthy ServiceState = "healthy"
 	// ServiceIdle means that it has reported no requests in the last minute.
 	ServiceIdle ServiceState = "idle"
+	// ServiceWaiting means that its first counts have not arrived yet.
+	ServiceWaiting ServiceState = "waiting"
 )
 
 // ServiceChange is the newest change to what the gateways of a service run.

@@ -28,6 +28,8 @@ func (s *service) state(minute *api.LastMinute) api.ServiceState {
 	failed := results.Count(row.Reasons, reason.Failed)
 	hasFailures := float64(failed) >= healthyShare*float64(row.Requests)
 	switch {
+	case row.Requests == 0 && s.seen.AwaitsCounts != nil && s.seen.AwaitsCounts(s.group, minute.Until):
+		return api.ServiceWaiting
 	case row.Requests == 0:
 		return api.ServiceIdle
 	case hasFailures && s.hadIncidentAfter(minute.Until.Add(-time.Minute)):

@@ -116,3 +116,14 @@ func TestAnAvertedRolloutReadsAsStopped(t *testing.T) {
 		}
 	}
 }
+
+func TestAServiceWaitsForItsFirstCounts(t *testing.T) {
+	seen, _ := twoServices()
+	seen.AwaitsCounts = func(g binnacle.Group, _ time.Time) bool { return g == "shop-staging" }
+	for _, s := range servicesOf(seen, &api.TrafficList{}) {
+		isNew := s.Group == "shop-staging"
+		if (s.State == api.ServiceWaiting) != isNew || strings.Contains(sentence(s.Traffic), "is waiting") != isNew {
+			t.Errorf("%s is %s: %s", s.Name, s.State, sentence(s.Traffic))
+		}
+	}
+}

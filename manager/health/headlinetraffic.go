@@ -42,6 +42,8 @@ func (s *service) trafficSentence(lastMinute *api.TrafficList) []api.Phrase {
 		return unknown("has traffic that could not be read", "its traffic could not be read")
 	case s.isLate:
 		return unknown("reports late, so its traffic of the last minute is not known", "its counts are late")
+	case s.state(minute) == api.ServiceWaiting:
+		return unknown("is waiting for its first counts, which come with the next export after a request", "")
 	case minute.Traffic.Requests == 0:
 		return unknown("has reported no requests in the last minute", "no requests were reported in the last minute")
 	case s.worst.Severity != "":

@@ -53,6 +53,8 @@ type Seen struct {
 	SilencedUntil func(binnacle.Group) time.Time
 	// SpentBudgets returns the names of the objectives of a group that are missed. It may be nil.
 	SpentBudgets func(binnacle.Group) []string
+	// AwaitsCounts reports whether a group has had no counts up to some time. It may be nil.
+	AwaitsCounts func(binnacle.Group, time.Time) bool
 	// MarkCounts has how many marks of endpoints each group has.
 	MarkCounts map[binnacle.Group]int
 	// StoresNothing says that the manager cannot write counts to its disk. Only Services uses it.

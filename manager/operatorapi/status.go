@@ -39,6 +39,7 @@ func (a *API) AddStatus(s Status) overview.API {
 		Addresses: a.Addresses, Managers: group.Status, CutOffSince: a.cutOffSince, List: s.List, Notifier: s.Notifier,
 		Troubles: a.troubles, Remotes: a.Remotes, Limits: a.Limits, Grafana: a.Grafana, Notice: a.Notice, LastMinute: a.counts.LastMinute,
 		SpentBudgets: s.SpentBudgets, LatestDeploys: deploys.NewRecords(a.Events).Latest, MarkCounts: s.MarkCounts,
+		AwaitsCounts: a.counts.AwaitsCounts,
 	}
 	marked := func(incidents ...api.Incident) []api.Incident { return s.List().Marked(incidents...) }
 	a.Add(

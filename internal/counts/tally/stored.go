@@ -35,7 +35,7 @@ type Store interface {
 	// Damage returns when it was last repaired, and the earliest time of which a repair has lost counts. Both are
 	// zero if none has.
 	Damage() (repaired, since time.Time)
-	// FirstExport returns the time of the first stored export of some gateways, or zero.
+	// FirstExport returns the end of the first step that the stored exports of some gateways cover, or zero.
 	FirstExport(selects func(binnacle.Group, binnacle.NodeID) bool) time.Time
 	Since() time.Time
 	Elsewhere(since, until time.Time) [][2]time.Time

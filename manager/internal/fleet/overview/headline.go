@@ -31,6 +31,7 @@ func (a API) getHeadline(r *http.Request) (api.Headline, error) {
 	troubles := health.Troubles(seen)
 	seen.NameOf = feature.Namer(r)
 	seen.SpentBudgets = a.SpentBudgets
+	seen.AwaitsCounts = a.AwaitsCounts
 	seen.MarkCounts = a.MarkCounts()
 	seen.StoresNothing = a.Metrics != nil && a.Metrics.ReadOnly()
 	all := health.Services(seen, troubles, byGroup, deploys)

@@ -43,6 +43,8 @@ type API struct {
 	Remotes     func() []api.Remote            // may be nil
 	Limits      func() []api.Trouble           // may be nil
 	LastMinute  func(context.Context, api.TrafficQuery) (api.TrafficList, error)
+	// AwaitsCounts reports whether a group has had no counts up to some time.
+	AwaitsCounts func(binnacle.Group, time.Time) bool
 	// SpentBudgets returns the names of the objectives of a group that are missed.
 	SpentBudgets func(binnacle.Group) []string
 	// MarkCounts returns how many marks of endpoints each group has.

@@ -9,7 +9,8 @@ import (
 )
 
 // qualify gives each row of a list the certainty of its counts, and a rate that divides by the time that was seen.
-func qualify(list *api.TrafficList, gaps []api.UsageGap) {
+// first is the end of the first step that its gateways have counted, or zero.
+func qualify(list *api.TrafficList, gaps []api.UsageGap, first time.Time) {
 	// The counts of consumers say only from when on they are incomplete.
 	explains := func(g api.UsageGap) bool { return g.Since.Equal(list.IncompleteSince) }
 	if !list.IncompleteSince.IsZero() && !slices.ContainsFunc(gaps, explains) {
@@ -18,21 +19,27 @@ func qualify(list *api.TrafficList, gaps []api.UsageGap) {
 	list.Partial = !list.DataSince.IsZero() || !list.IncompleteSince.IsZero()
 	hasGroups := namesGroups(list.By)
 	for i := range list.Rows {
-		qualifyRow(&list.Rows[i], list, gaps, hasGroups && !list.Rows[i].Rest)
+		qualifyRow(&list.Rows[i], list, gaps, first, hasGroups && !list.Rows[i].Rest)
 	}
 	if list.Total != nil {
-		qualifyRow(list.Total, list, gaps, false)
+		qualifyRow(list.Total, list, gaps, first, false)
 	}
 }
 
-func qualifyRow(row *api.TrafficRow, list *api.TrafficList, gaps []api.UsageGap, hasGroup bool) {
+func qualifyRow(row *api.TrafficRow, list *api.TrafficList, gaps []api.UsageGap, first time.Time, hasGroup bool) {
+	// The wait for the next export is much of so short a time.
+	const youngFor = 10 * time.Minute
+
 	since, until := list.Since, list.Until
 	if !row.Time.IsZero() {
 		since = row.Time
 		until = timerange.Earlier(until, since.Add(time.Duration(list.Step*float64(time.Second))))
-	} else if begun := list.DataSince.Add(-step); begun.After(since) && begun.Before(until) {
-		// The first export has the requests of the step before it.
-		row.RequestsPerSecond = float64(row.Requests) / until.Sub(begun).Seconds()
+	} else if begun := first.Add(-step); begun.After(since) && begun.Before(until) {
+		covered := until
+		if list.ReportedUntil.After(begun) && list.ReportedUntil.Sub(begun) < youngFor {
+			covered = list.ReportedUntil
+		}
+		row.RequestsPerSecond = float64(row.Requests) / covered.Sub(begun).Seconds()
 	}
 
 	concernsRow := func(g api.UsageGap) bool {

@@ -21,7 +21,7 @@ func TestAGapCastsDoubtOnlyOnWhatItNames(t *testing.T) {
 	f := func(list api.TrafficList, want ...api.Certainty) {
 		t.Helper()
 		list.Since, list.Until, list.Rows = noon, minute(6), slices.Clone(list.Rows)
-		qualify(&list, list.Gaps)
+		qualify(&list, list.Gaps, time.Time{})
 		var got []api.Certainty
 		for _, row := range list.Rows {
 			got = append(got, row.Certainty)
@@ -56,7 +56,7 @@ func TestARateDividesByTheTimeThatWasSeen(t *testing.T) {
 		By: api.ByCluster, Since: noon.Add(-time.Hour), Until: noon.Add(90 * time.Second), DataSince: noon,
 		Rows: []api.TrafficRow{{Requests: 500}},
 	}
-	qualify(&list, nil)
+	qualify(&list, nil, noon)
 	if got := list.Rows[0].RequestsPerSecond; got != 5 || !list.Partial {
 		t.Errorf("got %v requests a second, and partial is %t; want 5 in a partial range", got, list.Partial)
 	}

@@ -159,6 +159,16 @@ func (a API) Read(ctx context.Context, q api.TrafficQuery) (api.TrafficList, err
 	return a.callersReader().Read(ctx, q)
 }
 
+// AwaitsCounts reports whether a group has never had any up to some time, as far as the store can tell.
+func (a API) AwaitsCounts(g binnacle.Group, until time.Time) bool {
+	reader := tally.Reader{Metrics: a.Reader.Metrics}
+	if !reader.StoreHas(until.Add(-time.Minute), until) {
+		return false
+	}
+	first := reader.Store().FirstExport(func(own binnacle.Group, _ binnacle.NodeID) bool { return own == g })
+	return first.IsZero() || first.After(until)
+}
+
 // LastMinute returns what GET /v1/traffic?since=1m answers to a query without a range.
 func (a API) LastMinute(ctx context.Context, q api.TrafficQuery) (api.TrafficList, error) {
 	q.Since = time.Now().Add(-time.Minute)

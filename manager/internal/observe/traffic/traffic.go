@@ -73,6 +73,8 @@ type Reader struct {
 type table struct {
 	api.TrafficList // without Rows
 	rows            []timedRow
+	// first is the end of the first step that its gateways have counted, or zero.
+	first time.Time
 	// gaps has all, also those that the list joins or leaves out.
 	gaps []api.UsageGap
 }
@@ -97,7 +99,7 @@ func (r Reader) Read(ctx context.Context, q api.TrafficQuery) (api.TrafficList, 
 	}
 	slices.SortFunc(t.Rows, compareRows)
 	if r.forCaller {
-		qualify(&t.TrafficList, t.gaps)
+		qualify(&t.TrafficList, t.gaps, t.first)
 	}
 	return t.TrafficList, nil
 }
@@ -214,6 +216,9 @@ func (r Reader) readRequests(ctx context.Context, q api.TrafficQuery, asked tall
 		}
 	}
 	list.gaps = r.addGaps(&list.TrafficList, reader, &asked)
+	if r.forCaller {
+		list.first = reader.FirstExport(asked.Selects)
+	}
 	if since := excluded.IncompleteSince; !since.IsZero() {
 		list.IncompleteSince = timerange.Earlier(cmp.Or(list.IncompleteSince, since), since)
 	}

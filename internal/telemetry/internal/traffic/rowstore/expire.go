@@ -222,12 +222,14 @@ func (db *DB) forgetProcessesLocked(b batch, gone func(*process) bool) {
 }
 
 // Since returns the time from which the store has counts that are not about to expire.
-func (db *DB) Since() time.Time {
+func (db *DB) Since() time.Time { return time.UnixMilli(max(db.currentMeta().created, db.keptSince())) }
+
+// keptSince returns the time, in Unix ms, before which counts have expired or are about to.
+func (db *DB) keptSince() int64 {
 	m := db.currentMeta()
 	_, history := db.retentions()
 	oldest := db.o.Aged().UnixMilli() - history
-	oldest = max(traffic.Ceil(oldest, max(m.resolution(oldest), traffic.Hour)), m.kept[daysKept])
-	return time.UnixMilli(max(m.created, oldest))
+	return max(traffic.Ceil(oldest, max(m.resolution(oldest), traffic.Hour)), m.kept[daysKept])
 }
 
 // Resolution returns the length of the finest steps that are kept of a time.

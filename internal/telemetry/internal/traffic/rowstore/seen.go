@@ -43,7 +43,7 @@ func (db *DB) Products(since, until time.Time) iter.Seq[tally.Product] {
 
 // FirstExport implements tally.Store.
 func (db *DB) FirstExport(selects func(binnacle.Group, binnacle.NodeID) bool) time.Time {
-	kept := db.Since()
+	kept := db.keptSince() // The first export can have requests from before the store was created.
 	db.mu.Lock()
 	defer db.mu.Unlock()
 	first := int64(math.MaxInt64)
@@ -55,7 +55,7 @@ func (db *DB) FirstExport(selects func(binnacle.Group, binnacle.NodeID) bool) ti
 	if first == math.MaxInt64 {
 		return time.Time{}
 	}
-	return time.UnixMilli(max(first, kept.UnixMilli()))
+	return time.UnixMilli(max(first, kept))
 }
 
 // SeenKeys implements tally.Store.
