@@ -2,11 +2,13 @@ package incident
 
 import (
 	"context"
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
@@ -184,6 +186,23 @@ func TestWhatHasEndedIsInThePastTense(t *testing.T) {
 		in := f.history()[0]
 		if text := in.Brief.Headline; present.MatchString(text) {
 			t.Errorf("%s: got %q; want the past tense", name, text)
+		}
+	}
+}
+
+func TestAReasonNeedsNoBackend(t *testing.T) {
+	at := func(backend binnacle.BackendID, why reason.Reason) api.KeptRequest {
+		return api.KeptRequest{Status: 500, Reason: string(why), Backend: backend}
+	}
+	const refused, timeout = reason.ConnectionRefused, reason.BackendTimeout
+	for want, failed := range map[string][]api.KeptRequest{
+		"connection_refused at ":  {at("a", refused), at("b", refused), at("c", refused)},
+		"connection_refused at b": {at("a", refused), at("b", refused), at("b", refused)},
+		" at ":                    {at("a", refused), at("b", timeout)},
+	} {
+		found := sharedCause(failed, true)
+		if got := fmt.Sprint(found.Reason, " at ", found.Backend); got != want {
+			t.Errorf("got %q; want %q", got, want)
 		}
 	}
 }

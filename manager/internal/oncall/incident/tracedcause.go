@@ -71,24 +71,8 @@ func (w *Watcher) searchCause(ctx context.Context, s episodes.CauseSearch) (foun
 	failed = slices.DeleteFunc(failed, func(r api.KeptRequest) bool {
 		return len(s.Backends) > 0 && r.Backend != "" && !slices.Contains(s.Backends, r.Backend)
 	})
-	var most int
-	counts := map[episodes.TracedCause]int{}
-	for _, r := range failed {
-		why := reason.Reason(cmp.Or(r.Cause, r.Reason))
-		if r.Derived || why == reason.Unknown || why == reason.Incomplete {
-			continue
-		}
-		key := episodes.TracedCause{Reason: why}
-		if len(s.Endpoints) > 1 { // One backend must not be blamed for the failures of others.
-			key.Backend = r.Backend
-		}
-		if counts[key]++; counts[key] > most {
-			found = episodes.TracedCause{Reason: why, Backend: r.Backend, Status: cmp.Or(r.BackendStatus, r.Status)}
-			most = counts[key]
-		}
-	}
-	if 2*most <= len(failed) {
-		return episodes.TracedCause{}
+	if found = sharedCause(failed, len(s.Endpoints) > 1); found.Reason == "" {
+		return found
 	}
 	var addresses []binnacle.BackendID
 	for _, r := range failed {
@@ -99,4 +83,38 @@ func (w *Watcher) searchCause(ctx context.Context, s episodes.CauseSearch) (foun
 	slices.Sort(addresses)
 	copy(found.Addresses[:], slices.Compact(addresses))
 	return found
+}
+
+// sharedCause returns the reason of most of some requests, or zero. It has a backend only if most have failed there.
+// Among the requests of several endpoints, one backend must not be blamed for the failures of others.
+func sharedCause(failed []api.KeptRequest, isOfSeveral bool) (found episodes.TracedCause) {
+	byReason := map[reason.Reason][]api.KeptRequest{}
+	for _, r := range failed {
+		why := reason.Reason(cmp.Or(r.Cause, r.Reason))
+		if !r.Derived && why != reason.Unknown && why != reason.Incomplete {
+			byReason[why] = append(byReason[why], r)
+		}
+	}
+	for why, own := range byReason {
+		if 2*len(own) <= len(failed) {
+			continue
+		}
+		newest := own[0]
+		found = episodes.TracedCause{Reason: why, Backend: newest.Backend, Status: cmp.Or(newest.BackendStatus, newest.Status)}
+		if isOfSeveral {
+			found.Backend = backendOfMost(own, len(failed))
+		}
+	}
+	return found
+}
+
+// backendOfMost returns the backend at which over half of a number of requests have failed, or "".
+func backendOfMost(failed []api.KeptRequest, all int) binnacle.BackendID {
+	counts := map[binnacle.BackendID]int{}
+	for _, r := range failed {
+		if counts[r.Backend]++; 2*counts[r.Backend] > all {
+			return r.Backend
+		}
+	}
+	return ""
 }

@@ -56,7 +56,8 @@ func FailureCause(s harm.Symptom, backends []binnacle.BackendID) string {
 		return "the route has vanished (no route, status 404)"
 	}
 	isTranslated := s.Reason == reason.ClientGaveUp || s.Reason == reason.Incomplete || s.Class == harm.Refused
-	if s.Derived && len(backends) == 0 && !isTranslated {
+	isOfCalls := s.Class == harm.Failed && s.Reason != reason.Unknown
+	if s.Derived && len(backends) == 0 && !isTranslated && !isOfCalls {
 		return "status " + strconv.Itoa(s.Status) + "; " + unreported
 	}
 	why, then := cmp.Or(s.Call, s.Reason), ""
@@ -67,6 +68,8 @@ func FailureCause(s harm.Symptom, backends []binnacle.BackendID) string {
 	switch {
 	case len(backends) == 0 && why == reason.BackendStatus && s.Status >= http.StatusBadRequest:
 		text = "status " + strconv.Itoa(s.Status) + " from backends"
+	case len(backends) == 0 && why == reason.NoResponse:
+		text = "no response from backends"
 	case len(backends) == 0:
 	case why == reason.BackendStatus && s.Status >= http.StatusBadRequest:
 		text = "status " + strconv.Itoa(s.Status) + " from " + backendNames(backends)

@@ -81,6 +81,9 @@ func (w Parts) Headline(hasEnded bool) string {
 func (w Parts) Brief(in *api.Incident, start, returned time.Time) api.Brief {
 	lasts := in.Until.IsZero()
 	b := api.Brief{Service: w.Service, Headline: w.Headline(!lasts), Recovery: w.Recovery}
+	if len(in.Nodes) > 0 && w.Recovery != "" { // The other gateways have worked all along.
+		b.Recovery += strings.Replace(w.Where, ", only", "", 1)
+	}
 	b = brief.With(b, api.BriefImpact, brief.Words(w.impact(in)))
 	b = brief.With(b, api.BriefCause, []api.Phrase{{Text: in.Cause, Link: in.Examples}})
 	b = brief.Add(b, api.BriefCause, brief.Words(api.OriginSentence(in.Origins)))
@@ -94,6 +97,8 @@ func (w Parts) Brief(in *api.Incident, start, returned time.Time) api.Brief {
 	case in.Returns > 0 && lasts && returned.After(in.Since):
 		b = brief.During(b, returned, in.Until)
 		b = brief.Add(b, api.BriefNote, []api.Phrase{{Text: "It first happened at "}, {Time: start}})
+	case in.Returns > 0 && !lasts && returned.After(in.Since):
+		b = brief.Add(b, api.BriefNote, []api.Phrase{{Text: "It came and went, and last returned at "}, {Time: returned}})
 	case in.Returns > 0 && !lasts:
 		b = brief.Note(b, "It came and went")
 	}
