@@ -1,12 +1,10 @@
 package detector
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -40,7 +38,9 @@ func (w *window) beginningAt(p part) (b harm.Beginning) {
 		if r.Share() <= p.usual {
 			continue
 		}
-		b.Since = timerange.Earlier(cmp.Or(b.Since, report.since), report.since)
+		if b.Since.IsZero() || report.since.Before(b.Since) {
+			b.Since, b.Interval = report.since, report.until.Sub(report.since)
+		}
 		r = r.Plus(sums[report.revision])
 		sums[report.revision] = r
 		if r.Harmed < minReportHarmed || r.Above(p.usual) < harm.PartEvidence/2 || r.Share() < p.Share()/maxDilution {
@@ -60,8 +60,9 @@ func (w *window) beginningAt(p part) (b harm.Beginning) {
 	return b
 }
 
-// lastSound returns when the last requests began that a cause's place served before it, or zero.
-func (j *judge) lastSound(g *group, c *cause) time.Time {
+// lastServed returns when the last requests began that a cause's place served before it, or zero. It goes back until
+// it has some number of them.
+func (j *judge) lastServed(g *group, c *cause, requests float64) time.Time {
 	var served float64
 	for _, p := range slices.Backward(j.window(g, nil, c.Onset.Add(-keepRows)).reports) {
 		for i := range p.rows {
@@ -69,7 +70,7 @@ func (j *judge) lastSound(g *group, c *cause) time.Time {
 				served += p.rows[i].n
 			}
 		}
-		if served >= leastHarmed {
+		if served >= requests {
 			return p.since
 		}
 	}

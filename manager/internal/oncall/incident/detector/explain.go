@@ -257,7 +257,10 @@ func (j *judge) blame(w *window, p part, onset, now time.Time) {
 	c.beginning = w.beginningAt(p)
 	c.begin(w.symptom, now)
 	w.group.causes = append(w.group.causes, c)
-	c.beginning.Sound = j.lastSound(w.group, c)
+	c.beginning.Sound = j.lastServed(w.group, c, leastHarmed)
+	if p.Share() >= harm.Majority { // Otherwise requests are served during the harm too.
+		c.beginning.Served = j.lastServed(w.group, c, 1)
+	}
 	w.claim(c, now)
 	w.endSilences(c)
 	j.findLockedOut(w.group, c, now)

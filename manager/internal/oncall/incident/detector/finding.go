@@ -61,8 +61,8 @@ func (c *cause) finding(g *group) harm.Finding {
 	f.Callees = g.sharedCallees(f.Endpoints)
 	f.Backends = c.blamed(f.Backends, f.Callees)
 	f.Limits = c.limitsOf(g, f.Backends)
-	if len(f.Nodes) >= len(g.senders) {
-		f.Nodes = nil // none stands out
+	if len(f.Nodes) >= g.serving() {
+		f.Nodes, f.Confined = nil, false // none stands out
 	}
 	c.lockout.name(&f)
 	if c.flooder != nil {

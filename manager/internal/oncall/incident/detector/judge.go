@@ -49,6 +49,8 @@ type group struct {
 	routes    map[string]*routeCalls
 	consumers map[string]*profile // by name
 	senders   map[binnacle.NodeID]*sender
+	// firstHeard is when this process has had the first of them.
+	firstHeard time.Time
 	// weight sums those of the senders, and seconds is the time that the reports since the last tick cover.
 	weight, seconds float64
 	round           round
@@ -75,22 +77,6 @@ type group struct {
 	// outages has the last critical causes that have ended.
 	outages []pastOutage
 	known   []knownCause
-}
-
-// A sender is a gateway. Its reports cover the group's time in proportion to its part of the traffic.
-type sender struct {
-	until, heard time.Time
-	revision     binnacle.Revision
-	rate         pace
-	usage        []*usage.Report // waits for its export
-	// covered is the end of its last export that has covered any time.
-	covered time.Time
-}
-
-func (s *sender) weight() float64 {
-	// An idle sender keeps some weight, so that the weights of a group never add up to zero.
-	const idleWeight = 1e-3
-	return s.rate.perSecond() + idleWeight
 }
 
 func newJudge(secret []byte) *judge {
@@ -179,16 +165,6 @@ func (j *judge) intern(s harm.Symptom) *harm.Symptom {
 	return j.symptoms[s]
 }
 
-func (g *group) sender(id binnacle.NodeID, now time.Time) *sender {
-	s := g.senders[id]
-	if s == nil {
-		s = &sender{heard: now}
-		g.senders[id] = s
-		g.weight += s.weight()
-	}
-	return s
-}
-
 // observeUsage keeps a report of usage until its export arrives.
 func (j *judge) observeUsage(from binnacle.Origin, u *usage.Report, now time.Time) {
 	s := j.group(from.Group).sender(from.Node, now)
@@ -250,8 +226,12 @@ func (j *judge) observe(x *tally.Export, now time.Time) {
 		s.covered = timerange.Later(s.covered, x.Until)
 	}
 	s.until = timerange.Later(s.until, x.Until)
-	s.heard = now
+	s.heard, s.isReplaced = now, false
 	s.usage = nil
+	if !x.IsLate {
+		s.interval = max(x.Until.Sub(x.Since), harm.ExportInterval)
+		g.succeed(s, now)
+	}
 	if p.node != nil {
 		p.node.seconds += seconds
 	}
@@ -488,9 +468,6 @@ func (j *judge) nameOf(groups []binnacle.Group, digest string) string {
 
 // sweep forgets what has had no requests for long.
 func (j *judge) sweep(now time.Time) {
-	// A sender is gone after three default intervals of the SDKs.
-	const senderSilence = 3 * time.Minute
-
 	j.swept = now
 	for name, g := range j.groups {
 		j.dropOldReports(g, now)

@@ -34,7 +34,7 @@ func (j *judge) ratesBefore(g *group, c *cause) map[caller]float64 {
 	rates := map[caller]float64{}
 	_, sent := w.requests(g.Subject)
 	w.each(c.Place, func(_ *report, r *row) {
-		if r.consumer != nil && r.consumer.calledAt(c.Onset) {
+		if r.consumer != nil && g.wasCalledAt(r.consumer, c.Onset) {
 			rates[caller{r.consumer, r.endpoint}] += r.n * min(1/max(w.seconds, 1), r.consumer.Volume.Long.perSecond()/sent[r.consumer]) // not that of a burst
 		}
 	})

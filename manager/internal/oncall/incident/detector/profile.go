@@ -37,6 +37,8 @@ type profile struct {
 	displaced  harm.Ratio // its recent requests, and the rejections among them that a cause owns
 	flooded    time.Time  // when a consumer last used up a shared limit
 	harmed     time.Time  // when a cause last owned one of its requests
+	// lost is the last silence of an endpoint.
+	lost lostRequests
 }
 
 // maxTrackers bounds the symptoms that are tested at one subject.

@@ -1,6 +1,7 @@
 package detector
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -52,6 +53,11 @@ func (g *group) noteRelapses() {
 
 // findRelapses brings back the known causes that have had a streak, and forgets the old ones.
 func (j *judge) findRelapses(g *group, now time.Time) {
+	for i := range g.known {
+		if k := &g.known[i]; k.endpoint != nil && !j.window(g, k.symptom, k.streak.onset).isAtPlaceOf(k) {
+			k.streak, k.endpoint = streak{}, nil
+		}
+	}
 	g.known = slices.DeleteFunc(g.known, func(k knownCause) bool {
 		hasReturned := k.endpoint != nil
 		if hasReturned && g.failingAt(k.endpoint) == nil && len(g.causes) < maxCauses {
@@ -59,4 +65,26 @@ func (j *judge) findRelapses(g *group, now time.Time) {
 		}
 		return hasReturned || now.Sub(k.until) > alerting.ReopenWithin
 	})
+}
+
+// isAtPlaceOf reports whether the failures of a window are where a known cause was. One endpoint does not stand for a
+// gateway or a group, so most of their endpoints must fail again, and not on the other gateways.
+func (w *window) isAtPlaceOf(k *knownCause) bool {
+	wider := k.place
+	wider.Node = ""
+	if w.sum(k.place, anyRow) < harm.NearlyAll*w.sum(wider, anyRow) {
+		return false
+	}
+	if !wider.IsGroup() {
+		return true
+	}
+	hasFailed := map[*profile]bool{}
+	w.each(k.place, func(_ *report, r *row) {
+		if slices.Contains(k.endpoints, r.endpoint) {
+			hasFailed[r.endpoint] = hasFailed[r.endpoint] || r.symptom == w.symptom
+		}
+	})
+	called := len(hasFailed)
+	maps.DeleteFunc(hasFailed, func(_ *profile, failed bool) bool { return !failed })
+	return 2*len(hasFailed) > called
 }

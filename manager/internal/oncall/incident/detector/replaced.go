@@ -85,6 +85,39 @@ func (j *judge) findRemoved(g *group, silent []*profile, now time.Time) {
 	}
 }
 
+// mayProveRemoved reports whether the requests without a route have lately risen by half of what a young fall lacks.
+// A lull can have begun that fall too early for findRemoved, which matters less as it goes on.
+func (j *judge) mayProveRemoved(g *group, p *profile, now time.Time) bool {
+	const youngFor = 2 * time.Minute
+
+	f := &p.Volume.fall
+	if now.Sub(f.onset) > youngFor || !g.mayHaveRemoved(p, now) {
+		return false
+	}
+	around := j.around(g, f.onset, now)
+	var n counts
+	around.each(func(r *row, in period) {
+		if r.unmatched() {
+			n[in] += r.n
+		}
+	})
+	return n[secondHalf] >= max((2*around.rateBefore(n)+f.rate/2)*around.seconds[secondHalf], 1)
+}
+
+// lostRequests are those of a silence, up to its last tick.
+type lostRequests struct {
+	until      time.Time
+	rate       float64
+	hadNoRoute bool
+}
+
+// isFollowedBy reports whether the rejections of a chart, which come at some rate, are those requests again. The next
+// deploy can bring an endpoint back with another mistake.
+func (l lostRequests) isFollowedBy(s *harm.Symptom, c *chart, rate float64) bool {
+	isAsMany := rate >= l.rate/harm.ClearRatio && rate <= maxAttempts*l.rate
+	return (l.hadNoRoute || s.IsClientStatus()) && c.onset.Sub(l.until) <= harm.BlockLength && isAsMany
+}
+
 // findUnrecognized begins a silence at those of the falling consumers whose credentials are rejected.
 func (j *judge) findUnrecognized(g *group, falling []*profile, now time.Time) {
 	// The test is costly, so it repeats only when the loss has grown by this factor.

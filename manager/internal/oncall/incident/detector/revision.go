@@ -46,7 +46,7 @@ func (g *group) lacks(endpoint harm.Subject, now time.Time) bool {
 // hasRemoved reports whether an endpoint's requests stopped with a revision that is known to lack it.
 func (g *group) hasRemoved(p *profile) bool {
 	return p.Subject.IsEndpoint() && g.declaredBy == g.revision && len(g.declared) > 0 && !g.declared[p.Subject] &&
-		p.calledAt(g.revised) && p.Last.Sub(g.revised) <= harm.ReportDelay
+		g.wasCalledAt(p, g.revised) && p.Last.Sub(g.revised) <= harm.ReportDelay
 }
 
 // compareRevisions looks for harm that only the newest revision has, while others run beside it. Strangers

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -25,6 +26,8 @@ func (g *group) hasSilence(p *profile) bool {
 	})
 }
 
+func (c *cause) isLostRoute() bool { return c.Rate > 0 && c.Place.IsEndpoint() && !c.isAbsence() }
+
 // findSilences turns the falls of a group into causes.
 func (j *judge) findSilences(g *group, now time.Time) {
 	const (
@@ -38,7 +41,7 @@ func (j *judge) findSilences(g *group, now time.Time) {
 	for _, p := range g.all {
 		f := &p.Volume.fall
 		if f.sum < harm.PartEvidence/2 || f.lost() < leastHarmed || now.Sub(f.onset) < harm.ExportInterval-harm.Tick ||
-			f.added(f.whole) >= f.lost()/replacedParts || !f.isRecent() || p.Volume.Day.Count < minDayRequests || !p.calledAt(f.onset) {
+			f.added(f.whole) >= f.lost()/replacedParts || !f.isRecent() || p.Volume.Day.Count < minDayRequests || !g.wasCalledAt(p, f.onset) {
 			continue
 		}
 		if p.Subject.IsEndpoint() && (p.Volume.isSilent() || g.hasRemoved(p)) {
@@ -60,7 +63,7 @@ func (j *judge) findSilences(g *group, now time.Time) {
 		}
 	}
 	for _, p := range endpoints {
-		if g.hasStopped(p, now) {
+		if g.hasStopped(p, now) && !j.mayProveRemoved(g, p, now) {
 			g.Volume.fall = fall{}
 			j.beginSilence(g, p, harm.Symptom{Class: harm.Missing}, 0, now)
 		}
@@ -79,7 +82,7 @@ func (g *group) hasStopped(p *profile, now time.Time) bool {
 
 	v, least := &p.Volume, minGroupLoss
 	f := &v.fall
-	if p.isRejectedInstead() {
+	if p.isRejectedInstead() || g.hasOnlyBeenTried() {
 		return false
 	}
 	if p == g.profile && v.hasDriedUp() {
@@ -98,6 +101,16 @@ func (g *group) hasStopped(p *profile, now time.Time) bool {
 	hasLasted := now.Sub(f.onset) >= harm.ExportInterval-harm.Tick && f.whole.seconds >= minSilentExports*harm.ExportInterval.Seconds()
 	restIsServed := f.telling().troubled <= f.telling().admitted/harm.ClearRatio
 	return isDeep && hasLasted && restIsServed && p.Volume.isSteady() && v.fallen() >= harm.AlarmEvidence
+}
+
+// hasOnlyBeenTried reports whether the traffic of a group is too young and too little to have a rate. The first
+// requests of a newcomer come at once, and stop.
+func (g *group) hasOnlyBeenTried() bool {
+	// A burst can lie in two reports.
+	const leastRequests, leastFlow = 150, 2 * harm.ExportInterval
+
+	isEnough := g.Flowed >= leastFlow && g.Volume.Day.Count >= leastRequests
+	return !isEnough && g.Flowed < established && g.Volume.usual == 0
 }
 
 // isRejectedInstead reports whether new rejections account for much of a subject's fall.
@@ -172,6 +185,9 @@ func (j *judge) beginSilence(g *group, p *profile, s harm.Symptom, usual float64
 	c := &cause{id: j.causes, harmed: f.lost()}
 	c.Cause = harm.Cause{Place: p.Subject, Symptom: s, Usual: usual, Onset: f.onset, Share: f.loss(), Rate: f.rate}
 	c.beginning.Gap = time.Duration(1e9 / f.rate)
+	if c.isLostRoute() { // A lull can precede the change that has removed it.
+		c.beginning.Seen = timerange.Earlier(now, f.onset.Add(time.Minute))
+	}
 	c.begin(j.intern(s), now)
 	c.recent = harm.Ratio{Requests: f.whole.admitted, Harmed: (usual + f.rate) * f.whole.seconds}
 	c.recentSeconds = f.whole.seconds
@@ -187,7 +203,9 @@ func (j *judge) beginSilence(g *group, p *profile, s harm.Symptom, usual float64
 
 // countSilence counts the admitted requests of the place as Requests, and their replacements as Harmed.
 func (c *cause) countSilence(p *report, r *row) {
-	if selected, _ := p.selects(&c.Place, r); selected && (r.symptom == nil || !r.symptom.Class.MayBeStrangers() || (r.owner != nil && c.Symptom.Class == harm.Missing)) {
+	isAdmitted := r.symptom == nil || !r.symptom.Class.MayBeStrangers() || (r.owner != nil && c.Symptom.Class == harm.Missing)
+	// A request that reaches a removed endpoint shows that its route is back, whatever it gets there.
+	if selected, _ := p.selects(&c.Place, r); selected && (isAdmitted || c.isLostRoute()) {
 		c.step.Requests += r.n
 	} else if r.symptom == c.symptom && mayBecome(c.Place, r) {
 		c.step.Harmed += r.n
@@ -216,6 +234,9 @@ func (c *cause) followSilence(g *group, step harm.Ratio, now time.Time) {
 		g.step.admitted += c.Rate * c.Share * g.seconds
 	}
 	share := 1 - min(1, c.recent.Requests/max(c.recentSeconds, 1)/c.Rate)
+	if p := g.profiles[c.Place]; p != nil && c.Place.IsEndpoint() {
+		p.lost = lostRequests{until: now, rate: c.Rate, hadNoRoute: c.isLostRoute()}
+	}
 	if c.isAbsence() {
 		c.followAbsence(g, step.Requests, share, now)
 		return
@@ -264,7 +285,12 @@ func (c *cause) describeSilence(f *harm.Finding) {
 	c.lockout.name(f)
 }
 
-// calledAt reports whether a subject still had requests about a time, as far as its rate can tell.
-func (p *profile) calledAt(t time.Time) bool {
-	return t.Sub(p.Last).Seconds() <= 2*harm.ExportInterval.Seconds()+longGap/p.Volume.Level.perSecond()
+// wasCalledAt reports whether a subject still had requests about a time, as far as its rate and the reports can tell.
+// A gateway that is replaced loses its last report.
+func (g *group) wasCalledAt(p *profile, t time.Time) bool {
+	interval := harm.ExportInterval
+	if n := len(g.reports); n > 0 && g.reports[n-1].isLong() {
+		interval = g.reports[n-1].until.Sub(g.reports[n-1].since)
+	}
+	return t.Sub(p.Last).Seconds() <= 2*interval.Seconds()+longGap/p.Volume.Level.perSecond()
 }

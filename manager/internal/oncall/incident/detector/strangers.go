@@ -128,11 +128,11 @@ func (p *profile) isShutOut(t *tracker, c *chart) bool {
 	if !wasServed || s.IsEarned() || later.admitted > maxAdmittedShare*later.requests || c.Harmed < leastHarmed {
 		return false
 	}
-	if p.Subject.Consumer != "" || (p.Subject.IsEndpoint() && c.known >= c.Harmed/2) {
+	rate := later.requests / max(later.seconds, 1)
+	if p.Subject.Consumer != "" || (p.Subject.IsEndpoint() && c.known >= c.Harmed/2) || p.lost.isFollowedBy(s, c, rate) {
 		return true
 	}
 	pace := v.Busy.perSecond()
-	rate := later.requests / max(later.seconds, 1)
 	slack := busySlack
 	if v.hasUsual {
 		pace, slack = v.usual, hourlySlack

@@ -6,6 +6,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // A Change is what happened last before an incident.
@@ -24,11 +25,11 @@ func (c Change) IsSame(o Change) bool {
 	return c.Prompt && o.Prompt && c.Rollout == o.Rollout && (c.Rollout != "" || c.At.Equal(o.At))
 }
 
+// In thin traffic, the first harmed request can come promptGaps gaps between requests after the fault.
+const promptGaps = 3
+
 // IsPrompt reports whether harm has followed a change at some time at once.
 func (b Beginning) IsPrompt(at time.Time) bool {
-	// In thin traffic, the first harmed request can come a few gaps between requests after the change.
-	const promptGaps = 3
-
 	return b.Since.Sub(at) < Together+promptGaps*b.Gap
 }
 
@@ -39,10 +40,28 @@ type Beginning struct {
 	Since, Proven, Seen time.Time
 	// Sound is the last time from which its place still served requests well, if that is known.
 	Sound time.Time
-	// Gap is the mean time between two harmed requests.
-	Gap time.Duration
+	// Served is the start of the last report in which its place served a request before an outage, if that is known.
+	Served time.Time
+	// Gap is the mean time between two harmed requests, and Interval the length of the first report.
+	Gap, Interval time.Duration
 	// Under has the revisions that had the harm by then.
 	Under []binnacle.Revision
+}
+
+// earliest returns the time from which the fault can have waited for its first request.
+func (b Beginning) earliest() time.Time {
+	return timerange.Earlier(b.Since, timerange.Later(b.Since.Add(-promptGaps*b.Gap), b.Served))
+}
+
+// IsWith reports whether two harms have begun together. One whose start thin traffic leaves open could have begun with
+// anything, so it has begun with nothing.
+func (b Beginning) IsWith(o Beginning) bool {
+	const datedWithin = 2 * time.Minute
+
+	isDated := max(b.Since.Sub(b.earliest()), o.Since.Sub(o.earliest())) <= datedWithin
+	apart := max(b.earliest().Sub(o.Since), o.earliest().Sub(b.Since))
+	interval := max(b.Interval, o.Interval, ExportInterval)
+	return isDated && interval <= datedWithin && apart <= interval+Together
 }
 
 // Clears reports whether the harm was there without a rollout's move at some time.
