@@ -51,10 +51,12 @@ type Caveats struct {
 // silent gateways. It leaves out pauses, and has overlaps once. Its ends are those of export intervals, so it is approximate.
 type Outage struct {
 	Seconds float64 `json:"seconds"`
-	// Planned is the part within a silence or window of at most a day that was saved before the harm began.
+	// Planned is the part within a silence or window that counts as planned work, and was saved before the harm began.
 	Planned float64 `json:"planned_seconds"`
 	// Silent is the part in which no gateway reported, and perhaps only the telemetry was out.
 	Silent float64 `json:"silent_seconds"`
+	// Optional is the part in which only endpoints that were marked optional had harm.
+	Optional float64 `json:"optional_seconds,omitempty"`
 }
 
 // Unplanned returns the seconds that were not planned.
@@ -67,7 +69,7 @@ func (o Outage) String() string {
 	for _, part := range []struct {
 		seconds float64
 		words   string
-	}{{o.Planned, "planned"}, {o.Silent, "perhaps only telemetry"}} {
+	}{{o.Planned, "planned"}, {o.Silent, "perhaps only telemetry"}, {o.Optional, "at optional endpoints"}} {
 		switch part.seconds {
 		case 0:
 		case o.Seconds:
@@ -85,14 +87,22 @@ func (o Outage) String() string {
 
 // HarmfulIncident is what an incident has done to one service within a range.
 type HarmfulIncident struct {
-	ID    string    `json:"id"`
+	ID string `json:"id"`
+	// Title names each kind of harm that the figures have.
 	Title string    `json:"title"`
 	Since time.Time `json:"since"`
+	// Critical says that it was, with the marks of its time. It is not set if a mark has lowered all of it.
+	Critical bool `json:"critical,omitempty"`
 	// Outage is zero unless the incident was one.
 	Outage Outage `json:"outage"`
 	// Failed is its part of the service's failed requests, and PlannedFailed the planned part of that.
 	Failed        uint64 `json:"failed"`
 	PlannedFailed uint64 `json:"planned_failed"`
+	// OptionalFailed is the part of Failed at optional endpoints, and Slow counts the requests that were served late.
+	OptionalFailed uint64 `json:"optional_failed,omitempty"`
+	Slow           uint64 `json:"slow,omitempty"`
+	// Planned says that all its harm was.
+	Planned bool `json:"planned,omitempty"`
 	// Uncounted counts the requests that it has harmed, and that the share does not take for failed: abandoned,
 	// refused and missing ones.
 	Uncounted uint64 `json:"uncounted"`
@@ -122,7 +132,7 @@ func (u UsualAbsence) String() string {
 // IsPlanned reports whether all its harm was planned.
 func (h HarmfulIncident) IsPlanned() bool {
 	hasPlannedHarm := h.Outage.Planned > 0 || h.PlannedFailed > 0
-	return hasPlannedHarm && h.Outage.Unplanned() == 0 && h.PlannedFailed == h.Failed
+	return h.Planned || (hasPlannedHarm && h.Outage.Unplanned() == 0 && h.PlannedFailed == h.Failed && h.Slow == 0)
 }
 
 // AvailabilityDay is one day of a service.
@@ -159,8 +169,10 @@ type Availability struct {
 	// PlannedFailed is the planned part of Failed. GoodUnplanned is Good without those requests.
 	PlannedFailed uint64   `json:"planned_failed"`
 	GoodUnplanned *float64 `json:"good_unplanned"`
-	// Worst lists up to 100 outages and planned incidents, and those of Incidents. The longest unplanned outage
-	// comes first, and then what has failed most requests. MoreIncidents counts those that it lacks.
+	// PlannedEstimated says that both are approximate, as when a silence has begun or ended during some harm.
+	PlannedEstimated bool `json:"planned_estimated,omitempty"`
+	// Worst lists up to 100 outages, critical and planned incidents, and those of Incidents. Unplanned critical ones come
+	// first, by their time in outage and then by their requests. MoreIncidents counts those that it lacks.
 	Worst         []HarmfulIncident `json:"worst"`
 	MoreIncidents int               `json:"more_incidents,omitempty"`
 	// DeclaredUsual lists the missing traffic that is no outage, because somebody has declared it usual.

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"net/url"
@@ -185,6 +186,15 @@ type IncidentEpisode struct {
 	// Announced is when it was found to be another cause or much wider harm. That ends an
 	// acknowledgement, and receivers are told. It is zero for the first episode, and for one that repeats another.
 	Announced time.Time `json:"announced,omitzero"`
+	// Joined is when its cause was found, if the incident has several causes that began together. Key is then the one
+	// that a further cause would have as an incident of its own. It is empty for the first.
+	Joined time.Time `json:"joined,omitzero"`
+	Key    string    `json:"key,omitempty"`
+	// Returns counts how often it came back, and Paused is the time between those.
+	Returns int     `json:"returns,omitempty"`
+	Paused  float64 `json:"paused_seconds,omitempty"`
+	// Relapsed is when one of several causes was last found again after its own all-clear.
+	Relapsed time.Time `json:"relapsed,omitzero"`
 	// Title is set for the one episode that an incident with several has its sentence from.
 	Title string `json:"title,omitempty"`
 
@@ -205,6 +215,16 @@ func (i *Incident) News() (last IncidentEpisode) {
 		}
 	}
 	return last
+}
+
+// InHarm returns for how long it has lasted up to its end or a time, without its pauses.
+func (i *Incident) InHarm(now time.Time) time.Duration {
+	return cmp.Or(i.Until, now).Sub(i.Since) - time.Duration(i.Card.Paused*float64(time.Second))
+}
+
+// InHarm is that of Incident.
+func (e IncidentEpisode) InHarm(now time.Time) time.Duration {
+	return (&Incident{Since: e.Since, Until: e.Until, Card: IncidentCard{Paused: e.Paused}}).InHarm(now)
 }
 
 // IncidentConsumer is a consumer that an incident has harmed.

@@ -25,6 +25,9 @@ type IncidentCard struct {
 	Start time.Time `json:"start,omitzero"`
 	// Times is the certainty of its start, its end and its duration. Those of the traffic are known only to an export interval.
 	Times Certainty `json:"times,omitempty"`
+	// Paused is the time without harm before its returns, and Returned is the last of those.
+	Paused   float64   `json:"paused_seconds,omitempty"`
+	Returned time.Time `json:"returned,omitzero"`
 	// Cause is that of the incident, after the nodes or the revision to which it is confined.
 	Cause string `json:"cause,omitempty"`
 	// Findings has the further sentences of Summary: about the root cause, other episodes, and what to do.

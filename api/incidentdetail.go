@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"strconv"
 	"time"
 )
 
@@ -93,4 +94,10 @@ func (c *Client) AddIncidentNote(ctx context.Context, id, text string) (Timeline
 // DeclareUsual calls POST /v1/incidents/{id}/usual. The incident ends within seconds.
 func (c *Client) DeclareUsual(ctx context.Context, id string) (TimelineEntry, error) {
 	return call[TimelineEntry](ctx, c, http.MethodPost, "/v1/incidents/"+url.PathEscape(id)+"/usual", nil)
+}
+
+// DeclareEpisodeUsual is DeclareUsual for one of the episodes of an incident, counted from 1.
+func (c *Client) DeclareEpisodeUsual(ctx context.Context, id string, episode int) (TimelineEntry, error) {
+	path := "/v1/incidents/" + url.PathEscape(id) + "/episodes/" + strconv.Itoa(episode) + "/usual"
+	return call[TimelineEntry](ctx, c, http.MethodPost, path, nil)
 }

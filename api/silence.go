@@ -27,6 +27,9 @@ type Silence struct {
 	// Repeat limits it to some windows between its start and its end. Window is the present one, or else the next.
 	Repeat *SilenceRepeat `json:"repeat,omitempty"`
 	Window *SilenceWindow `json:"window,omitempty"`
+	// Planned says that it counts as planned work, so reports give the harm that begins within it apart. That holds for
+	// windows, for a silence of at most a day, and for one that was declared so.
+	Planned bool `json:"planned,omitempty"`
 	// Warnings name the matchers that can match nothing at present.
 	Warnings []string `json:"warnings,omitempty"`
 	// Preview is set only in the answer to its creation or its edit.
@@ -34,7 +37,7 @@ type Silence struct {
 	// EditedBy and EditedAt are those of the last edit.
 	EditedBy string    `json:"edited_by,omitempty"`
 	EditedAt time.Time `json:"edited_at,omitzero"`
-	// Version changes with its matchers, its times and its reason. Send it as If-Match.
+	// Version changes with its matchers, its times, its reason and Planned. Send it as If-Match.
 	Version string `json:"version,omitempty"`
 }
 
@@ -144,6 +147,8 @@ type SilenceRequest struct {
 	Reason   string    `json:"reason,omitempty"`
 	// Repeat limits it to weekly windows. It then needs no end, and lasts for a year.
 	Repeat *SilenceRepeat `json:"repeat,omitempty"`
+	// Planned declares a silence of up to seven days as planned work. That excuses no harm that has already begun.
+	Planned bool `json:"planned,omitempty"`
 }
 
 // Acknowledgement says that somebody is working on an incident. Receivers get no repeats while it holds.

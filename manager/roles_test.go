@@ -82,6 +82,8 @@ var oneGroup = map[string]bool{
 	"POST /v1/incidents/{id}/notes": true, // on the incidents of its group
 	"POST /v1/incidents/{id}/usual": true, // on the incidents of its group
 
+	"POST /v1/incidents/{id}/episodes/{n}/usual": true,
+
 	"POST /v1/deploys/{id}/dismiss":   false, // unless the deploy is of its group
 	"DELETE /v1/backend-deploys/{id}": false,
 	"POST /v1/backend-deploys":        false,

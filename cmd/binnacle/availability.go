@@ -119,7 +119,8 @@ func printAvailability(w io.Writer, all api.AvailabilityList, asked api.Period, 
 			printf(w, "\t%s", outageText(a.Outage.Seconds))
 		}
 		if hasPlanned {
-			printf(w, "\t%s\t%s", outageText(a.Outage.Unplanned()), goodText(a.Requests-a.PlannedFailed, a.Failed-a.PlannedFailed))
+			good := onlyIf(a.PlannedEstimated, "about ") + goodText(a.Requests-a.PlannedFailed, a.Failed-a.PlannedFailed)
+			printf(w, "\t%s\t%s", outageText(a.Outage.Unplanned()), good)
 		}
 		fmt.Fprintln(w)
 	}
@@ -136,6 +137,9 @@ func printAvailability(w io.Writer, all api.AvailabilityList, asked api.Period, 
 func availabilityNotes(a api.Availability, at func(time.Time) string) (notes []string) {
 	if a.Outage != nil && a.Outage.Silent > 0 {
 		notes = append(notes, "For "+outageText(a.Outage.Silent)+" of the outage no gateway reported, so perhaps only the telemetry was out.")
+	}
+	if a.Outage != nil && a.Outage.Optional > 0 {
+		notes = append(notes, "For "+outageText(a.Outage.Optional)+" of the outage only optional endpoints had harm.")
 	}
 	if a.Uncounted > 0 {
 		notes = append(notes, "Outages harmed "+words.Count(a.Uncounted, "request")+" that the share does not count as failed, such as abandoned, refused or missing ones.")
@@ -154,7 +158,7 @@ func availabilityNotes(a api.Availability, at func(time.Time) string) (notes []s
 }
 
 func printWorstIncidents(w io.Writer, list []api.Availability, at func(time.Time) string) {
-	heading := "\nINCIDENT\tSERVICE\tSTART\tFAILED\tWHAT\tNOT COUNTED\tOUTAGE\n"
+	heading := "\nINCIDENT\tSERVICE\tSTART\tFAILED\tWHAT\tNOT COUNTED\tOUTAGE\tSLOW\n"
 	for _, a := range list {
 		for _, in := range a.Worst {
 			outage := dash + onlyIf(in.IsPlanned(), " (planned)")
@@ -166,7 +170,8 @@ func printWorstIncidents(w io.Writer, list []api.Availability, at func(time.Time
 			if in.Outage.Silent > 0 {
 				uncounted = "unknown"
 			}
-			printf(w, heading+"%s\t%s\t%s\t%s\t%s\t%s\t%s\n", cmp.Or(in.ID, dash), a.Service, at(in.Since), count(in.Failed), in.Title, uncounted, outage)
+			printf(w, heading+"%s\t%s\t%s\t", cmp.Or(in.ID, dash), a.Service, at(in.Since))
+			printf(w, "%s\t%s\t%s\t%s\t%s\n", count(in.Failed), in.Title, uncounted, outage, count(in.Slow))
 			heading = ""
 		}
 	}

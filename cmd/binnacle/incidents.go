@@ -109,20 +109,31 @@ func newIncidentNote(conn *connection) *cobra.Command {
 }
 
 func newIncidentUsual(conn *connection) *cobra.Command {
-	return &cobra.Command{
+	var episode int
+	cmd := &cobra.Command{
 		Use: "usual ID", Short: "Declare the present level of an incident usual, which ends it", Args: exactArgs(1),
 		Long: `Usual ends an incident whose change is meant to stay, such as a slower backend, less traffic or a retired
 endpoint. The manager compares with the new level from then on. That most requests fail is never usual.
+If the incident has several causes, choose one with --episode. The others go on.
 
 Missing traffic that is declared usual is no time in outage. That can also be declared after its end.`,
 		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
-			entry, err := c.DeclareUsual(ctx, args[0])
+			declare, what := c.DeclareUsual, "incident "+args[0]
+			if cmd.Flags().Changed("episode") {
+				what = fmt.Sprintf("problem %d of %s", episode, what)
+				declare = func(ctx context.Context, id string) (api.TimelineEntry, error) {
+					return c.DeclareEpisodeUsual(ctx, id, episode)
+				}
+			}
+			entry, err := declare(ctx, args[0])
 			if err != nil {
 				return err
 			}
-			return conn.done(cmd, entry, "The level of incident %s now counts as usual. If it still lasts, it ends within seconds.\n", args[0])
+			return conn.done(cmd, entry, "The level of %s now counts as usual. If it still lasts, it ends within seconds.\n", what)
 		}),
 	}
+	cmd.Flags().IntVar(&episode, "episode", 0, "declare only the problem with this `NUMBER` in binnacle incidents show")
+	return cmd
 }
 
 func printIncidents(w io.Writer, list []api.Incident, since, until time.Time) {
@@ -138,7 +149,7 @@ func printIncidents(w io.Writer, list []api.Incident, since, until time.Time) {
 	for _, in := range slices.Backward(list) {
 		lasted, requests := "ongoing", dash
 		if !in.Until.IsZero() {
-			lasted = in.Card.Times.Qualify(in.Until.Sub(in.Since).Round(time.Second).String())
+			lasted = in.Card.Times.Qualify(in.InHarm(in.Until).Round(time.Second).String())
 		}
 		if in.Requests > 0 {
 			requests = countText(in.Requests, in.Estimated || in.Counts[api.HarmMissing] > 0, in.AtLeast)
@@ -173,6 +184,10 @@ func harm(in *api.Incident) string {
 	}
 	if in.Returns > 0 {
 		sentences = append(sentences, "The cause returned "+words.Agree(in.Returns, "once", words.Count(in.Returns, "time"))+".")
+	}
+	if in.Card.Paused > 0 {
+		lasted := in.Card.Times.Qualify(in.InHarm(time.Now()).Round(time.Second).String())
+		sentences = append(sentences, "It was in harm for "+lasted+", without its pauses.")
 	}
 	if in.Acknowledged != nil {
 		sentences = append(sentences, "Acknowledged by "+in.Acknowledged.By+".")

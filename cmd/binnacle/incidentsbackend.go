@@ -124,7 +124,7 @@ func outagesOf(list []api.Incident, since, until time.Time) (o outages) {
 		start := slices.MaxFunc([]time.Time{in.Since, since, reached}, time.Time.Compare)
 		end := timerange.Earlier(cmp.Or(in.Until, until), until)
 		if end.After(start) {
-			o.lasted += end.Sub(start)
+			o.lasted += max(end.Sub(start)-time.Duration(in.Card.Paused*float64(time.Second)), 0)
 			reached = end
 		}
 	}
@@ -219,8 +219,9 @@ func (b *askedBackend) episodesIn(list []api.Incident) (own []api.Incident) {
 		}
 		for _, e := range in.Episodes {
 			if b.isBlamed(e.Backends, e.BackendAddress) {
-				own = append(own, api.Incident{Kind: e.Kind, Reason: e.Reason, Since: e.Since, Until: e.Until, Returns: in.Returns})
-				in.Returns = 0
+				one := api.Incident{Kind: e.Kind, Reason: e.Reason, Since: e.Since, Until: e.Until, Returns: e.Returns}
+				one.Card.Paused = e.Paused
+				own = append(own, one)
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -42,13 +43,14 @@ func printSilences(w io.Writer, list []api.Silence) {
 		fmt.Fprintln(w, "Nothing is silenced.")
 		return
 	}
-	fmt.Fprintln(w, "ID\tSTATE\tSTART\tEND\tMATCHERS\tAUTHOR\tREASON\tREPEATS")
+	fmt.Fprintln(w, "ID\tSTATE\tSTART\tEND\tMATCHERS\tAUTHOR\tREASON\tREPEATS\tPLANNED")
 	for _, s := range list {
 		repeats := dash
 		if s.Repeat != nil {
 			repeats = s.Repeat.String()
 		}
-		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", s.ID, s.State, clock(s.StartsAt), clock(s.EndsAt), s.Selector(), s.Author, s.Reason, repeats)
+		printf(w, "%s\t%s\t%s\t%s\t", s.ID, s.State, clock(s.StartsAt), clock(s.EndsAt))
+		printf(w, "%s\t%s\t%s\t%s\t%s\n", s.Selector(), s.Author, s.Reason, repeats, cmp.Or(onlyIf(s.Planned, "yes"), "no"))
 	}
 }
 

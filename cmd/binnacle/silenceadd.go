@@ -28,9 +28,12 @@ const silenceAddHelp = `Add silences what all matchers match. A matcher is NAME=
   node, group, incident_id
   a label of an alert, such as alertname or severity
 
-A silence must fit all of an incident, so harm that spreads beyond it is told. The history goes on, and a
+A silence must fit all of a cause, so harm that spreads beyond it is told. The history goes on, and a
 receiver that has heard of a start still gets the end. Add warns of a matcher that matches nothing, and lists the
 incidents of the last 30 days that the silence would have held back.
+
+A silence of at most a day counts as planned work, so the availability gives its harm apart. --planned declares one
+of up to seven days as that. Harm that began before the save is never planned.
 
 With --every, the silence holds from --from to --until on some weekdays, for a year or until --expires.`
 
@@ -39,7 +42,7 @@ type silenceFlags struct {
 	from, until, duration, reason string
 	weekdays                      []string
 	zone, expires                 string
-	isDryRun                      bool
+	isDryRun, isPlanned           bool
 	// kept has the matchers that an edit leaves as they are.
 	kept []api.Matcher
 }
@@ -77,6 +80,7 @@ func (o *silenceFlags) register(f *pflag.FlagSet) {
 	f.StringVar(&o.until, "until", "", "end at this `TIME`, in the same format as --from")
 	f.StringVar(&o.duration, "for", "", "end this `DURATION` after the start, such as 2h or 1d")
 	f.StringVar(&o.reason, "reason", "", "`TEXT` that tells others why")
+	f.BoolVar(&o.isPlanned, "planned", false, "count a silence of up to seven days as planned work, as one of at most a day always is")
 	f.StringSliceVar(&o.weekdays, "every", nil, "repeat on these `WEEKDAYS`, such as sun, sat,sun, mon-fri or day; --from and --until are then times of day")
 	f.StringVar(&o.zone, "time-zone", "", "the `ZONE` of a silence that repeats, such as Europe/Berlin or UTC (default the local one)")
 	f.StringVar(&o.expires, "expires", "", "stop repeating at this `TIME`, such as 90d or 2027-06-30 (default in a year)")
@@ -87,7 +91,7 @@ func (o *silenceFlags) request(args []string) (r api.SilenceRequest, err error) 
 	if len(args)+len(o.kept) == 0 || (!o.isDryRun && (o.reason == "" || !hasOneEnd)) {
 		return r, errors.New("a silence needs a matcher such as service=shop, a --reason, and either --for or --until")
 	}
-	r.Reason = o.reason
+	r.Reason, r.Planned = o.reason, o.isPlanned
 	r.Matchers = o.kept
 	for _, arg := range args {
 		m, err := api.ParseMatcher(arg)
@@ -169,6 +173,7 @@ func printNewSilence(conn *connection, cmd *cobra.Command, s api.Silence) error 
 		return err
 	}
 	// Scripts read the one line on the standard output.
+	printf(cmd.ErrOrStderr(), "note: %s\n", plannedNote(s))
 	printSilenceWarnings(cmd.ErrOrStderr(), s.Preview)
 	if s.Preview.Total > 0 {
 		w := tabwriter.NewWriter(cmd.ErrOrStderr(), 0, 0, 2, ' ', 0)
@@ -176,6 +181,19 @@ func printNewSilence(conn *connection, cmd *cobra.Command, s api.Silence) error 
 		_ = w.Flush() // Nothing can be done if the standard error fails.
 	}
 	return err
+}
+
+// plannedNote says whether a silence counts as planned work.
+func plannedNote(s api.Silence) string {
+	const day, longestDeclared = 24 * time.Hour, 7 * 24 * time.Hour
+
+	switch length := s.EndsAt.Sub(s.StartsAt); {
+	case s.Planned:
+		return "it counts as planned work, for harm that begins from now on"
+	case length > day && length <= longestDeclared:
+		return "it does not count as planned work, unless you declare that: binnacle silence edit " + s.ID + " --planned"
+	}
+	return "it does not count as planned work"
 }
 
 func previewSilence(ctx context.Context, c *api.Client, conn *connection, cmd *cobra.Command, r api.SilenceRequest) error {

@@ -18,6 +18,9 @@ func AllClearAfter(returns int) time.Duration {
 	return first << min(max(returns, 0), maxDoublings)
 }
 
+// SettlesWithin is how long after a message further causes can show that have begun with the harm in it.
+const SettlesWithin = 2 * time.Minute
+
 // OutageOf returns the critical episode of an incident that lasts, or else the one that ended last, or zero.
 // One that a mark has lowered counts too, because it has not recovered.
 func OutageOf(in *api.Incident) (outage api.IncidentEpisode) {

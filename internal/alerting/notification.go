@@ -39,7 +39,7 @@ type Notification struct {
 
 	// IsShared says that the whole incident has several groups. Only that of silent gateways does.
 	IsShared bool
-	// Returns has the groups that report again before the others, the first one first.
+	// Returns has the groups that report again before the others, or the causes that end before the others.
 	Returns []Return
 	// Parts has a notification for each selection that admits only some of the groups. Of has those in a part.
 	Parts []Notification
@@ -65,10 +65,12 @@ const (
 	Firing
 )
 
-// A Return is the episode of a group that reports again, with the time of its all-clear.
+// A Return is the episode of a group that reports again, or one for all of a cause that has ended. Only the first
+// has groups.
 type Return struct {
 	api.IncidentEpisode
-	AllClear time.Time
+	// AllClear is when people are due to hear of it. They hear of those of an incident by Order.
+	AllClear, Order time.Time
 }
 
 // Recipients say which notifications are needed beside those of the alerts that fire.

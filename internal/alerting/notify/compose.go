@@ -35,14 +35,19 @@ type item struct {
 	incident string
 }
 
-// itemsOf returns one item, or one for each group that reports again.
+// itemsOf returns one item, or one for each group or cause that is well again.
 func (m message) itemsOf(n notice) (items []item) {
 	if n.step != stepGroupEnd {
 		return []item{m.itemOf(n)}
 	}
 	for _, p := range n.returnedGroups[:min(len(n.returnedGroups), maxChatAlerts)] {
-		it := closing(brief.Note(p.Brief, p.Ending), p.Until.Sub(p.Since), p.Ending == "")
+		it := closing(brief.Note(p.Brief, p.Ending), p.InHarm(m.now), p.Ending == "")
 		it.Service, it.incident = m.serviceOf(p.Groups), n.Incident.ID
+		if p.Groups == nil {
+			it = it.ofPart()
+			it.Brief = n.withLasting(it.Brief)
+			it.Service = m.serviceOf(n.groups())
+		}
 		items = append(items, it)
 	}
 	return items
@@ -55,15 +60,14 @@ func (m message) itemOf(n notice) item {
 	case n.isEnd():
 		it = n.end()
 	case n.step == stepRecovery:
-		it = closing(b, n.outage.Until.Sub(n.outage.Since), n.outage.Ending == "")
-		if it.state == stateResolved {
-			it.state = stateRecovered
-		}
+		it = closing(b, n.outage.InHarm(m.now), n.outage.Ending == "").ofPart()
 	case n.step == stepOrigin && p != nil && !n.keepsState:
 		it = rootCause(p)
 	case n.step == stepEscalation:
 		it.Brief = brief.Note(b, n.warningHad())
 		it.Headline = "escalated: " + it.Headline
+	case n.isNews() && !n.keepsState && isRelapse(n.Incident.News()):
+		it.state = stateReturned
 	case n.isNews() && (!n.keepsState || n.step == stepPage): // Otherwise the brief is that of the whole incident.
 		it.Headline = "new problem: " + it.Headline
 	case n.step == stepReturn && !n.hasPages:
@@ -123,6 +127,14 @@ func closing(b api.Brief, lasted time.Duration, hasRecovered bool) item {
 		b.Headline = b.Recovery + ", " + after
 	}
 	return item{state: stateResolved, Brief: b}
+}
+
+// ofPart returns a closing that is about only a part of its incident.
+func (it item) ofPart() item {
+	if it.state == stateResolved {
+		it.state = stateRecovered
+	}
+	return it
 }
 
 func roundly(d time.Duration) string { return max(d.Round(time.Second), time.Second).String() }

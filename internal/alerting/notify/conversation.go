@@ -28,6 +28,8 @@ type entry struct {
 	returnedGroups        []alerting.Return
 	concerned, companions []binnacle.Group
 	awaitsID, isRetold    bool
+	// isFirstRelapse says that one of several causes has returned for the first time, and was the last to return.
+	isFirstRelapse bool
 	// episodes counts those of its incident, and announced those that have been announced.
 	episodes, announced int
 	// brief is that of its incident at present, if that tells it. lasting is that of its latest episode that lasts.
@@ -84,13 +86,15 @@ type told struct {
 	News time.Time `json:"news,omitzero"`
 	// Episodes counts the announced episodes that it has heard of. Earlier versions have left it 0.
 	Episodes int `json:"episodes_told,omitempty"`
-	// Listed counts the episodes that a critical first message has had, and ListedAt is its time.
+	// Listed counts the episodes that a critical first message has had. ListedAt is the time of any first message.
 	Listed   int       `json:"listed,omitempty"`
 	ListedAt time.Time `json:"listed_at,omitzero"`
 	// Origins has a line for the place of each origin that it has heard of since then.
 	Origins string `json:"origins,omitempty"`
 	// Pages counts the further alerts that an escalation and episodes have opened in PagerDuty.
 	Pages int `json:"pages,omitempty"`
+	// Paged is when the last critical one of all its alerts was opened.
+	Paged time.Time `json:"paged,omitzero"`
 	// PagesAcknowledged counts those that have had an acknowledgement which the others are still owed.
 	PagesAcknowledged int `json:"pages_acknowledged,omitempty"`
 	// Recovered is set if it has heard that only a warning is left.
@@ -101,7 +105,7 @@ type told struct {
 	// Requests and Endpoints are the counts of its incident at that message.
 	Requests  uint64 `json:"requests_told,omitempty"`
 	Endpoints int    `json:"endpoints_told,omitempty"`
-	// GroupReturned is when the last of the returned groups that it has heard of came back.
+	// GroupReturned is the Order of the last alerting.Return that it has heard of.
 	GroupReturned time.Time `json:"group_returned,omitzero"`
 	// Closed is set if the message was the end.
 	Closed bool `json:"closed,omitempty"`
@@ -164,18 +168,28 @@ func (e entry) returnPages(now time.Time) bool {
 	const pageEvery, lasting = 30 * time.Minute, 5 * time.Minute
 
 	relapsed := e.Incident.Relapsed
-	isUntold := relapsed.After(e.Relapsed.Add(sameNewsWithin))
+	// Causes that return together page once.
+	isUntold := relapsed.After(e.Relapsed.Add(sameNewsWithin)) && relapsed.Sub(e.ReturnPaged) > alerting.SettlesWithin
 	lasts := !e.over() && e.outage.Until.IsZero()
-	isDue := now.Sub(e.ReturnPaged) >= pageEvery || now.Sub(relapsed) >= lasting
+	isDue := now.Sub(e.ReturnPaged) >= pageEvery || now.Sub(relapsed) >= lasting || e.isFirstRelapse
 	return e.Worst == api.Critical && isUntold && lasts && isDue
 }
 
 // hasNewsFor is hasNews for the receivers of a format. PagerDuty hears of no warning that follows an outage: the
-// event would repeat the outage, and page again if the person has resolved its alert.
+// event would repeat the outage, and page again if the person has resolved its alert. It hears of a return only as a page.
 func (e entry) hasNewsFor(format string) bool {
 	followsOutage := e.Worst == api.Critical && (!e.outage.Until.IsZero() || e.outage.Marked.Lowered)
 	isWarning := e.Incident.News().Severity != api.Critical
-	return e.hasNews() && !(format == formatPagerDuty && followsOutage && isWarning)
+	isSpared := (followsOutage && isWarning) || isRelapse(e.Incident.News())
+	return e.hasNews() && !(format == formatPagerDuty && isSpared)
+}
+
+// newsPages reports whether the news of an incident needs a further alert in PagerDuty, which wakes nobody for one
+// that it has paged for already. A cause that has begun with that of the last page is the same fault, if it shows soon.
+func (e entry) newsPages() bool {
+	news := e.Incident.News()
+	isOfLastPage := !news.Joined.IsZero() && news.Announced.Sub(e.Paged) <= alerting.SettlesWithin
+	return news.Severity == api.Critical && (e.Worst == api.Critical || e.Acknowledged) && !isOfLastPage
 }
 
 // A step is a kind of message. Its value is its name in a timeline.
@@ -189,7 +203,7 @@ const (
 	stepPage        step = "a new page"
 	stepRecovery    step = "the recovery"
 	stepReturn      step = "the return"
-	stepGroupEnd    step = "the end in a group"
+	stepGroupEnd    step = "the end of a part"
 	stepAcknowledge step = "the acknowledgement"
 	stepRepeat      step = "a repeat"
 	stepEnd         step = "the end"
@@ -235,8 +249,7 @@ func (e entry) next(format string, repeat time.Duration, now time.Time) step {
 		return stepReturn
 	// A program would take a warning for a page, because the labels of the alert stay critical.
 	case !e.muted && e.hasNewsFor(format) && (forPeople(format) || e.Incident.News().Severity == e.Severity()):
-		// PagerDuty wakes nobody for an alert that it has paged for already.
-		if format == formatPagerDuty && e.Incident.News().Severity == api.Critical && (e.Worst == api.Critical || e.Acknowledged) {
+		if format == formatPagerDuty && e.newsPages() {
 			return stepPage
 		}
 		return stepEpisode
@@ -267,7 +280,7 @@ func (n notice) taken(now time.Time) told {
 		t := n.told
 		t.Sent = now
 		t.Shared = false
-		t.GroupReturned = n.returnedGroups[len(n.returnedGroups)-1].Until
+		t.GroupReturned = n.returnedGroups[len(n.returnedGroups)-1].Order
 		return t
 	}
 	t := told{Sent: now, Worst: n.Worst, Acknowledged: n.step == stepAcknowledge, Closed: n.step == stepEnd, DedupKey: n.dedupKey()}
@@ -290,10 +303,17 @@ func (n notice) taken(now time.Time) told {
 		t.GroupReturned = now
 	}
 	t.Listed, t.ListedAt = n.Listed, n.ListedAt
-	if n.step == stepStart && !n.isNews() && n.Severity() == api.Critical {
-		t.Listed, t.ListedAt = n.episodes, now
+	if n.step == stepStart && !n.isNews() {
+		t.Listed, t.ListedAt = 0, now
+		if n.Severity() == api.Critical {
+			t.Listed = n.episodes
+		}
 	}
 	severity, _ := n.says()
+	t.Paged = n.Paged
+	if severity == api.Critical && (n.step == stepStart || n.page() > n.Pages) {
+		t.Paged = now
+	}
 	if n.step == stepStart || n.step == stepEscalation {
 		t.Worst = n.Severity()
 	} else if n.isNews() && alerting.Worse(severity, t.Worst) {

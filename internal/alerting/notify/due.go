@@ -195,7 +195,7 @@ func (e *entry) take(n *alerting.Notification) {
 		ID: in.ID, Kind: in.Kind, Since: in.Since, Until: in.Until, Requests: in.Requests, ConsumerCount: in.ConsumerCount, Returns: in.Returns,
 		Groups: in.Groups, Backends: in.Backends, Nodes: in.Nodes, Acknowledged: in.Acknowledged, UsualSince: in.UsualSince, Ending: in.Ending,
 		Estimated: in.Estimated, ReportedUsers: in.ReportedUsers, Relapsed: in.Relapsed, CriticalBecause: in.CriticalBecause,
-		Counts: in.Counts, AtLeast: in.AtLeast, Marked: in.Marked,
+		Counts: in.Counts, AtLeast: in.AtLeast, Marked: in.Marked, Card: api.IncidentCard{Paused: in.Card.Paused},
 	}
 	e.allClear = n.AllClear
 	if n.IsRetold || alerting.IncidentOf(e.Alert) != "" {
@@ -209,11 +209,15 @@ func (e *entry) take(n *alerting.Notification) {
 		e.Incident.Cause = in.Cause
 	}
 	e.outage, e.located = alerting.OutageOf(&in), nil
+	e.lasting, e.isFirstRelapse = api.Brief{}, false
 	e.endpointCount = in.EndpointCount
 	e.returnedGroups = n.Returns
 	for _, p := range in.Episodes {
 		if p.Until.IsZero() {
 			e.lasting = p.Brief
+		}
+		if p.Until.IsZero() && p.Severity == api.Critical && !p.Relapsed.IsZero() && !p.Relapsed.Before(e.Incident.Relapsed) {
+			e.Incident.Relapsed, e.isFirstRelapse = p.Relapsed, p.Returns == 1
 		}
 		if p.Until.IsZero() && alerting.IncidentOf(e.Alert) != "" && e.hearsOriginsOf(p) {
 			e.located = append(e.located, p)

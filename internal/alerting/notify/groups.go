@@ -17,11 +17,11 @@ const companionsWithin = 9 * time.Second
 
 func groupOf(a api.Alert) binnacle.Group { return binnacle.Group(a.Labels[binnacle.LabelGroup]) }
 
-// untoldReturns returns the groups that report again, unlike others of their incident, and of which a chat has not
-// heard that yet.
+// untoldReturns returns the groups or the causes that are well again, unlike others of their incident, and of which a
+// chat has not heard that yet.
 func (e entry) untoldReturns(now time.Time) []alerting.Return {
 	return slices.DeleteFunc(slices.Clone(e.returnedGroups), func(p alerting.Return) bool {
-		return !p.Until.After(e.GroupReturned) || now.Before(p.AllClear)
+		return !p.Order.After(e.GroupReturned) || now.Before(p.AllClear)
 	})
 }
 

@@ -80,14 +80,20 @@ func (m message) link(id string) string {
 // outcome says how long a resolved alert has lasted, and what harm its incident has done.
 func (e entry) outcome() string {
 	text := "It lasted " + roundly(e.lasted())
-	if e.Incident.Returns > 0 {
+	switch {
+	case e.Incident.Card.Paused > 0:
+		text += ", without its pauses"
+	case e.Incident.Returns > 0:
 		text += ", with pauses"
 	}
 	return strings.Join(strings.Fields(text+". "+e.ending()+" "+e.Incident.Harm()), " ")
 }
 
+// lasted returns the time in harm of an incident, or else that for which its alert has fired.
 func (e entry) lasted() time.Duration {
-	return cmp.Or(e.Incident.Until, e.Ended).Sub(cmp.Or(e.Incident.Since, e.Since))
+	in := e.Incident
+	in.Since = cmp.Or(in.Since, e.Since)
+	return in.InHarm(e.Ended)
 }
 
 // ending says why the incident has ended, if nothing shows a recovery. Earlier versions have stored only that its level is usual.

@@ -23,12 +23,10 @@ func (e entry) hasNews() bool {
 // takeNews keeps the latest episode of an incident. It joins to that all others which last, and which the receiver
 // has not heard of, the worst first.
 func (e *entry) takeNews(in api.Incident) {
-	// An episode of the first message can be announced, or become critical, this much later.
-	const settlesWithin = 2 * time.Minute
-
 	in.Episodes = slices.Clone(in.Episodes)
-	for i := range min(e.Listed, len(in.Episodes)) {
-		if p := &in.Episodes[i]; p.Announced.Sub(e.ListedAt) < settlesWithin && p.Groups == nil {
+	for i := range in.Episodes {
+		// An episode of the first message can be announced, or become critical, a little later.
+		if p := &in.Episodes[i]; e.wasListed(i, p) && p.Announced.Sub(e.ListedAt) < alerting.SettlesWithin {
 			p.Announced = time.Time{}
 		}
 	}
@@ -52,6 +50,22 @@ func (e *entry) takeNews(in api.Incident) {
 	}
 }
 
+// wasListed reports whether the first message has had an episode, which has an index. Silences change the indexes
+// among causes that began together.
+func (e *entry) wasListed(i int, p *api.IncidentEpisode) bool {
+	if p.Joined.IsZero() {
+		return i < e.Listed && p.Groups == nil
+	}
+	return !p.Joined.After(e.ListedAt) && p.Since.Before(e.ListedAt) && !isRelapse(*p)
+}
+
+// isRelapse reports whether an episode was last announced because it has returned after its own all-clear.
+func isRelapse(p api.IncidentEpisode) bool {
+	return !p.Relapsed.IsZero() && p.Relapsed.Equal(p.Announced)
+}
+
+// joined returns the worst of some episodes, with the others in its note. It is no return, and has begun with no other
+// cause, unless that holds for all that are as severe.
 func joined(episodes []api.IncidentEpisode, announced time.Time) api.IncidentEpisode {
 	rank := func(p api.IncidentEpisode) int {
 		if alerting.Worse(p.Severity, api.Warning) {
@@ -61,10 +75,18 @@ func joined(episodes []api.IncidentEpisode, announced time.Time) api.IncidentEpi
 	}
 	slices.SortStableFunc(episodes, func(a, b api.IncidentEpisode) int { return cmp.Compare(rank(a), rank(b)) })
 	all := episodes[0]
-	all.Announced = announced
+	all.Announced, all.Relapsed = announced, announced
 	var others []api.Brief
-	for _, p := range episodes[1:] {
-		others = append(others, p.Brief)
+	for i, p := range episodes {
+		if i > 0 {
+			others = append(others, p.Brief)
+		}
+		if rank(p) == rank(all) && !isRelapse(p) {
+			all.Relapsed = time.Time{}
+		}
+		if rank(p) == rank(all) && p.Joined.IsZero() {
+			all.Joined = time.Time{}
+		}
 	}
 	all.Brief = brief.Mention(all.Brief, "Also", others...)
 	return all

@@ -56,7 +56,10 @@ func (n notice) state() (api.Severity, api.Brief) {
 
 // recovery returns the brief of an outage that has ended, and mentions the episode that lasts.
 func (e entry) recovery() api.Brief {
-	b := brief.Note(e.outage.Brief, e.outage.Ending)
+	return e.withLasting(brief.Note(e.outage.Brief, e.outage.Ending))
+}
+
+func (e entry) withLasting(b api.Brief) api.Brief {
 	if e.lasting.Headline == "" {
 		return b
 	}

@@ -53,15 +53,20 @@ func (doc *document) incident(d *api.IncidentDetail, now time.Time) {
 		end = known(doc.time(d.Until))
 	}
 	doc.table("", []string{"Severity", "Start", "End", "Duration"}, [][]string{
-		{string(d.Severity), known(doc.time(cmp.Or(d.Card.Start, d.Since))), end, known(cmp.Or(d.Until, now).Sub(d.Since).Round(time.Second).String())},
+		{string(d.Severity), known(doc.time(cmp.Or(d.Card.Start, d.Since))), end, known(d.InHarm(now).Round(time.Second).String())},
 	})
+	if d.Card.Paused > 0 {
+		doc.paragraph("The duration is the time in harm, without its pauses. It last returned at " + known(doc.time(d.Card.Returned)) + ".")
+	}
 	if d.CausedBy != "" {
 		doc.paragraph("Caused by a flood of consumer " + d.CausedBy + ".")
 	}
 	doc.origins(d.Origins)
 	if len(d.Episodes) > 1 {
-		doc.table("Problems", []string{"Start", "Severity", "Affected", "What"}, rows(d.Episodes, func(e api.IncidentEpisode) []string {
-			return []string{known(doc.time(e.Since)), string(e.Severity), e.HarmedRequests(), e.Sentence(clock)}
+		var number int
+		doc.table("Problems", []string{"Number", "Start", "Severity", "Affected", "What"}, rows(d.Episodes, func(e api.IncidentEpisode) []string {
+			number++
+			return []string{strconv.Itoa(number), known(doc.time(e.Since)), string(e.Severity), e.HarmedRequests(), e.Sentence(clock)}
 		}))
 	}
 	for _, warning := range d.Warnings {

@@ -277,6 +277,8 @@ func (s *Service) openNotifier(context.Context) (err error) {
 		Rollouts:     s.o.Incidents.Rollouts,
 		Silences:     s.Silences.InForce,
 		Services:     s.names.services,
+
+		BackendDeploys: s.BackendDeploys.Within,
 	}
 	o := s.o.Receivers
 	o.Store = s.o.Status.Store

@@ -42,24 +42,21 @@ func outageEpisode(r, part *history.Record, g binnacle.Group) outages.Episode {
 		until = cmp.Or(part.RefusedSince(), until)
 	}
 	e := outages.Episode{Incident: part.Incident, Group: g, AtEndpoints: part.AtEndpoints}
-	e.Counts, e.Declared = part.CountsByKind(), r.Declared
+	e.Counts, e.Declared = part.CountsByKind(), r.DeclarationOf(part)
+	e.OwnTitle, e.Harm = part.MakeTitle(), part.Wording.HarmKind(part.Kind)
 	e.ID, e.Key, e.Since, e.Until = r.ID, r.Key, r.Since, r.Until
 	e.Groups = []binnacle.Group{g}
 	e.Objectives = r.Objectives
 	e.IsSilent = r.IsUnreported()
-	isDeclared := part.Ending == harm.EndingDeclared || (r.Declared != nil && part.Since.Before(r.Declared.At))
+	isDeclared := part.Ending == harm.EndingDeclared || e.Declared != nil
 	e.IsUsual = isDeclared && part.Kind == api.IncidentNoTraffic && !e.IsSilent
 	e.IsLasting = until.IsZero()
 	e.Title = r.MakeTitle()
 	if e.IsSilent { // The incident's title can name other services.
-		e.Title = part.MakeTitle()
+		e.Title = e.OwnTitle
 	}
 
-	var pauses []timerange.Span
-	for _, p := range part.Pauses {
-		pauses = append(pauses, timerange.Span(p))
-	}
-	e.Spans = timerange.Union(timerange.Span{Since: part.Since, Until: cmp.Or(until, time.Now())}).Without(pauses...)
+	e.Spans = part.Spans(cmp.Or(until, time.Now()))
 	if len(e.Spans) == 0 { // A burst can begin and end at one time.
 		e.Spans = timerange.Spans{{Since: part.Since, Until: part.Since.Add(time.Second)}}
 	}

@@ -87,7 +87,7 @@ func TestDeclaredLevelIsUsual(t *testing.T) {
 		scene(t, name, func(f *fleet) {
 			routes := f.manyRoutes(2, 6)
 			declare := func() error {
-				return f.watcher.history.DeclareUsual(t.Context(), f.history()[0].ID, api.TimelineEntry{Time: f.now})
+				return f.watcher.history.DeclareUsual(t.Context(), f.history()[0].ID, 0, api.TimelineEntry{Time: f.now})
 			}
 			f.hold(0, 3*time.Minute)
 			change(f, routes)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"slices"
@@ -69,6 +70,11 @@ func (w *Watcher) Feature() feature.Feature {
 		Pattern: "POST /v1/incidents/{id}/usual", Role: access.Operator, Scope: feature.AnyGroup, Target: feature.Incident,
 		ID: "declareIncidentUsual", Tag: "events", Summary: "Declare the level of an incident usual, which ends it", Command: "incidents usual ID",
 		Handler: feature.OK(w.declareUsual),
+	}, {
+		Pattern: "POST /v1/incidents/{id}/episodes/{n}/usual", Role: access.Operator, Scope: feature.AnyGroup, Target: feature.Incident,
+		ID: "declareEpisodeUsual", Tag: "events", Summary: "Declare the level of one episode usual, counted from 1",
+		Command: "incidents usual ID --episode NUMBER",
+		Handler: feature.OK(w.declareUsual),
 	}}}
 }
 
@@ -82,7 +88,17 @@ func (w *Watcher) declareUsual(r *http.Request) (api.TimelineEntry, error) {
 		return api.TimelineEntry{}, httpkit.Fail(http.StatusForbidden, "this needs the role operator for all groups of incident %s", in.ID)
 	}
 	e := api.TimelineEntry{Time: time.Now().UTC(), Kind: "usual", Actor: p.Name, Text: "Declared this level usual."}
-	if err := w.history.DeclareUsual(r.Context(), in.ID, e); err != nil {
+	var episode int
+	if text := r.PathValue("n"); text != "" {
+		if episode, err = strconv.Atoi(text); err != nil || episode < 1 {
+			return api.TimelineEntry{}, httpkit.Fail(http.StatusBadRequest, "episode %.40q: want a number from 1", text)
+		}
+		e.Text = fmt.Sprintf("Declared the level of problem %d usual.", episode)
+	}
+	if episode > 0 && len(in.Groups) > 1 {
+		return api.TimelineEntry{}, httpkit.Fail(http.StatusConflict, "incident %s is about silent gateways: retire single ones with `binnacle nodes forget`", in.ID)
+	}
+	if err := w.history.DeclareUsual(r.Context(), in.ID, episode, e); err != nil {
 		return api.TimelineEntry{}, err
 	}
 	if strings.HasPrefix(in.Key, history.UnreportedPrefix) {

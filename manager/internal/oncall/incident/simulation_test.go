@@ -384,11 +384,13 @@ func TestBrokenEndpointIsNamedAgainAfterAPause(t *testing.T) {
 	})
 }
 
-func TestTwoCausesAreTwoLines(t *testing.T) {
+func TestTwoCausesThatBeginApartAreTwoLines(t *testing.T) {
 	simulate(t, "seed", func(f *fleet) {
 		a, b := f.route("/account", 10), f.route("/price", 10)
 		f.hold(0, 15*time.Second)
-		a.fail, b.fail = f.share(1, unknownKey), f.share(1, scriptError)
+		a.fail = f.share(1, unknownKey)
+		f.run(time.Minute)
+		b.fail = f.share(1, scriptError)
 		f.await(2, 30*time.Second)
 		f.hold(2, time.Minute)
 		a.fail = nil

@@ -16,7 +16,7 @@ const harmShowsWithin = 2*harm.ExportInterval + 2*harm.Tick
 func (d *decider) isCovered(a api.Alert) bool {
 	if in := d.live(a); in != nil {
 		// A warning would be repeated in a moment. A changed rule follows its incident only with its next evaluation.
-		isOutage := in.Severity == api.Critical && !in.IsUnreported() && !in.IsLowered()
+		isOutage := in.Severity == api.Critical && !in.IsUnreported() && !in.IsLowered() && d.severityHeard(in.Key) != api.Warning
 		isOvertaken := a.Severity() == api.Warning && (in.IsImminent || isOutage)
 		return in.Until.IsZero() && (in.IsUnconfirmed || isOvertaken)
 	}

@@ -2,7 +2,8 @@
 // I/O. The notifier delivers its list, and the status and the API show the same.
 //
 // raise.go finds the alerts that fire. notification.go gives each its facts, its silences and its all-clear, and
-// cover.go what stands for it. fixed.go does so for fixed rules, and list.go has the result.
+// cover.go what stands for it. fixed.go does so for fixed rules, strands.go for incidents with several causes, and
+// list.go has the result.
 package notifications
 
 import (
@@ -149,7 +150,11 @@ func (d *decider) markIncidents(alerts map[string]api.Alert) {
 			continue
 		}
 		sub := d.subjectOf(alerts[r.ID], &r.Incident)
-		d.list.silencedBy[cmp.Or(r.ID, r.Key)] = d.Silences.Matching(sub, d.Now)
+		ids := d.Silences.Matching(sub, d.Now)
+		if ids == nil {
+			ids = heldAmong(hearing{}, d.strandsOf(&r)).silencedBy
+		}
+		d.list.silencedBy[cmp.Or(r.ID, r.Key)] = ids
 		if r.ID != "" && r.Until.IsZero() {
 			d.list.Open[r.ID] = sub
 		}

@@ -25,13 +25,23 @@ func groupOf(a api.Alert) binnacle.Group { return binnacle.Group(a.Labels[binnac
 // notificationOf returns that of a conversation about a record, which may be zero. A program gets an alert for each
 // group of an incident, and people get the groups that their filter admits.
 func (d *decider) notificationOf(c alerting.Conversation, state alerting.State, r history.Record) alerting.Notification {
+	h := d.hearingOf(r)
+	if r = h.Record; h.hasExpired {
+		state = alerting.Ended
+	}
 	isShared := alerting.IncidentOf(c.Alert) != "" && len(r.Groups) > 1
 	tell := func(groups []binnacle.Group) alerting.Notification {
 		n := alerting.Notification{Alert: c.Alert, Readers: c.Readers, State: state, Incident: r.Incident, IsShared: isShared, Of: groups}
 		if groups != nil {
 			n.Incident = episodes.PartOf(r, groups, d.Names).Show()
 		}
+		n.Returns = earlyEnds(&r)
 		d.finish(&n, c.Ended)
+		// Programs have a warning beside the alert whose critical causes are all silenced.
+		n.IsSilenced = n.IsSilenced || h.isHeld || (h.severity == api.Warning && n.Severity() == api.Critical)
+		if n.SilencedBy == nil {
+			n.SilencedBy = h.silencedBy
+		}
 		return n
 	}
 	if isShared && c.Readers == alerting.Programs {
@@ -98,10 +108,10 @@ func (d *decider) addCourse(n *alerting.Notification) {
 	end, wait := n.Incident.Until, alerting.AllClearAfter(0)
 	for _, p := range n.Incident.Episodes {
 		if isEarly := !p.Until.IsZero() && (end.IsZero() || end.Sub(p.Until) >= wait); isEarly && p.Groups != nil {
-			n.Returns = append(n.Returns, alerting.Return{IncidentEpisode: p, AllClear: p.Until.Add(wait)})
+			n.Returns = append(n.Returns, alerting.Return{IncidentEpisode: p, AllClear: p.Until.Add(wait), Order: p.Until})
 		}
 	}
-	slices.SortFunc(n.Returns, func(a, b alerting.Return) int { return a.Until.Compare(b.Until) })
+	slices.SortFunc(n.Returns, func(a, b alerting.Return) int { return a.Order.Compare(b.Order) })
 }
 
 // addCause says why a rollout has failed. The history may not have its alert yet.
@@ -175,7 +185,11 @@ func (d *decider) subjectOf(a api.Alert, in *api.Incident) *silences.Subject {
 func (d *decider) harmOf(in api.Incident) silences.Harm {
 	h := silences.Harm{Incident: in}
 	if followed := d.followed[in.Key]; followed != nil && (in.ID == "" || in.ID == d.Incidents.LatestIDs[in.Key]) {
-		h.AllEndpoints, h.AllBackends = followed.Harmed()
+		strands := make([]string, max(len(in.Episodes), 1))
+		for i, e := range in.Episodes {
+			strands[i] = e.Key
+		}
+		h.AllEndpoints, h.AllBackends = followed.HarmedBy(strands...)
 	}
 	return h
 }

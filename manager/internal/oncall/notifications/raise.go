@@ -49,11 +49,13 @@ func (d *decider) ofIncidents() map[uint64]api.Alert {
 	all := map[uint64]api.Alert{}
 	for _, in := range d.Incidents.State.Incidents {
 		for _, one := range in.Raised(d.Now) {
-			a := alerting.IncidentAlert(in.Key, one.Group, one.Severity, one.Sentence(wording.UTCClock))
-			id := model.LabelsToSignature(a.Labels)
-			a.Since = cmp.Or(d.before.own[id].Since, d.Now.UTC())
-			if slices.Contains(d.Rules.Unchanged, a.Name()) {
-				all[id] = a
+			for _, severity := range []api.Severity{one.Severity, cmp.Or(d.severityHeard(in.Key), one.Severity)} {
+				a := alerting.IncidentAlert(in.Key, one.Group, severity, one.Sentence(wording.UTCClock))
+				id := model.LabelsToSignature(a.Labels)
+				a.Since = cmp.Or(d.before.own[id].Since, d.Now.UTC())
+				if slices.Contains(d.Rules.Unchanged, a.Name()) {
+					all[id] = a
+				}
 			}
 		}
 	}
@@ -63,7 +65,7 @@ func (d *decider) ofIncidents() map[uint64]api.Alert {
 // forPeople returns an alert that fires with the severity that people get. For programs it stays critical when a mark
 // lowers its incident, because another label would resolve it.
 func (d *decider) forPeople(a api.Alert) api.Alert {
-	if in := d.followed[alerting.Key(a)]; in != nil && in.IsLowered() {
+	if in := d.followed[alerting.Key(a)]; in != nil && (in.IsLowered() || d.severityHeard(in.Key) == api.Warning) {
 		return withSeverity(a, api.Warning)
 	}
 	account, _ := d.accountOf(a)

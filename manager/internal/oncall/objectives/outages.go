@@ -144,8 +144,7 @@ func (s *Service) addOutages(ctx context.Context, a *api.Availability, own []out
 		if u := usualAbsence(parts, within); u.Seconds > 0 {
 			a.DeclaredUsual = append(a.DeclaredUsual, u)
 		}
-		isOutageOrPlanned := func(e outages.Episode) bool { return e.IsOutage() || len(e.Planned) > 0 }
-		if slices.ContainsFunc(parts, isOutageOrPlanned) {
+		if slices.ContainsFunc(parts, func(e outages.Episode) bool { return hasRow(&e) || len(e.Planned) > 0 }) {
 			listed = append(listed, parts)
 		}
 	}
@@ -164,7 +163,8 @@ func (s *Service) addOutages(ctx context.Context, a *api.Availability, own []out
 		}
 		a.Uncounted += in.Uncounted
 		a.PlannedFailed = min(a.PlannedFailed+in.PlannedFailed, a.Failed)
-		if in.Outage.Seconds > 0 || in.Failed > 0 {
+		a.PlannedEstimated = a.PlannedEstimated || (in.PlannedFailed > 0 && (in.Estimated || isCut(parts)))
+		if in.Failed > 0 || slices.ContainsFunc(parts, func(e outages.Episode) bool { return hasRow(&e) }) {
 			a.Worst = append(a.Worst, in)
 		}
 	}
@@ -175,6 +175,19 @@ func (s *Service) addOutages(ctx context.Context, a *api.Availability, own []out
 	return nil
 }
 
+// hasRow reports whether an episode was an outage, or has paged.
+func hasRow(e *outages.Episode) bool {
+	return e.IsOutage() || (e.Severity == api.Critical && !e.IsUsual)
+}
+
+// isCut reports whether a planned time begins or ends during one of some episodes. An export has no times of single
+// requests, so those around that moment can be on either side.
+func isCut(episodes []outages.Episode) bool {
+	return slices.ContainsFunc(episodes, func(e outages.Episode) bool {
+		return len(e.Spans.Within(e.Planned...)) > 0 && len(e.Spans.Without(e.Planned...)) > 0
+	})
+}
+
 // usualAbsence returns the time in outage that a declaration has taken from the episodes of one incident.
 func usualAbsence(parts []outages.Episode, within timerange.Span) api.UsualAbsence {
 	first := &parts[0]
@@ -182,21 +195,19 @@ func usualAbsence(parts []outages.Episode, within timerange.Span) api.UsualAbsen
 	var undeclared []outages.Episode
 	for _, e := range parts {
 		if e.IsUsual {
-			e.IsUsual = false
+			e.IsUsual, u.By = false, cmp.Or(e.Declared, new(api.IncidentDeclaration)).By
 			undeclared = append(undeclared, e)
 		}
 	}
 	u.Seconds = outages.Sum(undeclared, within).Seconds
-	if first.Declared != nil {
-		u.By = first.Declared.By
-	}
 	return u
 }
 
 // harmOf adds up the episodes of one incident. It only estimates their requests unless readsStore is set.
 func (s *Service) harmOf(ctx context.Context, parts []outages.Episode, within timerange.Span, readsStore bool) (api.HarmfulIncident, error) {
 	first := &parts[0]
-	in := api.HarmfulIncident{ID: first.ID, Title: first.Title, Since: first.Spans[0].Since, Outage: outages.Sum(parts, within)}
+	in := api.HarmfulIncident{ID: first.ID, Title: outages.TitleOf(parts), Since: first.Spans[0].Since, Outage: outages.Sum(parts, within)}
+	in.Planned = true
 	count := func(e *outages.Episode, spans timerange.Spans) (harm, error) {
 		isCounted := e.AtEndpoints != nil && len(e.Spans.Without(spans...)) == 0
 		if readsStore && len(spans) > 0 && !isCounted {
@@ -214,12 +225,18 @@ func (s *Service) harmOf(ctx context.Context, parts []outages.Episode, within ti
 		}
 		planned := all
 		if len(e.Spans.Within(within).Without(e.Planned...)) > 0 {
+			in.Planned = false
 			if planned, err = count(e, e.Planned.Within(within)); err != nil {
 				return in, err
 			}
 		}
 		in.Since = timerange.Earlier(in.Since, e.Spans[0].Since)
+		in.Critical = in.Critical || e.IsCritical()
 		in.Failed += all.Failed
+		in.Slow += min(all.Slow, e.Counts[api.HarmSlow])
+		if e.IsOptional() {
+			in.OptionalFailed += all.Failed
+		}
 		in.PlannedFailed += min(planned.Failed, all.Failed)
 		in.Estimated = in.Estimated || all.isEstimate || planned.isEstimate
 		in.AtLeast = in.AtLeast || e.AtLeast

@@ -6,18 +6,24 @@ import (
 	"cmp"
 	"maps"
 	"math"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
+	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 // An Episode is harm with one cause in one group.
 type Episode struct {
-	// Incident has the id, key and times of the whole incident. Its other fields are those of the episode.
+	// Incident has the id, key, title and times of the whole incident. Its other fields are those of the episode.
 	api.Incident
-	Group binnacle.Group
+	// OwnTitle is the title of the episode, and Harm the kind that this names.
+	OwnTitle string
+	Harm     api.HarmKind
+	Group    binnacle.Group
 	// Spans has its time without its pauses. It is not empty.
 	Spans timerange.Spans
 	// AtEndpoints counts its requests at each of Endpoints. It is nil unless the store has counted them.
@@ -34,6 +40,14 @@ type Episode struct {
 // without marks.
 func (e *Episode) IsOutage() bool {
 	return cmp.Or(e.Marked.Without, e.Severity) == api.Critical && (e.Kind == api.IncidentFailing || e.Kind == api.IncidentNoTraffic) && !e.IsUsual
+}
+
+// IsOptional reports whether a mark has kept it from being critical, or has lowered it.
+func (e *Episode) IsOptional() bool { return e.Marked.Level == api.MarkOptional }
+
+// IsCritical reports whether it was, by what the team has marked.
+func (e *Episode) IsCritical() bool {
+	return e.Severity == api.Critical && !e.IsOptional() && !e.IsUsual
 }
 
 // ByEndpoint returns a part of an episode for each endpoint, and one for all that it does not list. Without counts by
@@ -70,7 +84,7 @@ func (e Episode) ByEndpoint() (parts []Episode) {
 // Sum returns the time in outage of some episodes within a range. Overlaps count once, and as unplanned if any of
 // them is.
 func Sum(episodes []Episode, within timerange.Span) api.Outage {
-	var all, unplanned, seen []timerange.Span
+	var all, unplanned, seen, needed []timerange.Span
 	for i := range episodes {
 		e := &episodes[i]
 		if !e.IsOutage() {
@@ -82,23 +96,81 @@ func Sum(episodes []Episode, within timerange.Span) api.Outage {
 		if !e.IsSilent {
 			seen = append(seen, own...)
 		}
+		if !e.IsOptional() {
+			needed = append(needed, own...)
+		}
 	}
 	// Any outage must show, however short it was.
 	seconds := func(spans []timerange.Span) float64 {
 		return (timerange.Union(spans...).Length() + time.Second - 1).Truncate(time.Second).Seconds()
 	}
 	total := seconds(all)
-	return api.Outage{Seconds: total, Planned: total - seconds(unplanned), Silent: total - seconds(seen)}
+	return api.Outage{Seconds: total, Planned: total - seconds(unplanned), Silent: total - seconds(seen), Optional: total - seconds(needed)}
 }
 
-// Compare orders the worse of two incidents first. It is the one ranking of all reports: by unplanned time in outage,
-// then by unplanned harm to requests. Planned incidents follow.
+// Compare orders the worse of two incidents first. It is the one ranking of all reports. Unplanned critical incidents
+// come first, by their harm at the endpoints that are not optional. The others follow by their unplanned time in outage
+// and harm to requests, and planned ones come last.
 func Compare(a, b api.HarmfulIncident) int {
+	// needed returns the figures of a critical incident without its planned and optional parts, which can overlap.
+	needed := func(in api.HarmfulIncident) []float64 {
+		if !in.Critical || in.IsPlanned() {
+			return nil
+		}
+		return []float64{
+			in.Outage.Seconds - max(in.Outage.Planned, in.Outage.Optional),
+			float64(in.Failed - max(in.PlannedFailed, in.OptionalFailed)),
+			float64(in.Slow),
+		}
+	}
 	return cmp.Or(
+		slices.Compare(needed(b), needed(a)),
 		cmp.Compare(b.Outage.Unplanned(), a.Outage.Unplanned()),
 		cmp.Compare(b.Failed-b.PlannedFailed, a.Failed-a.PlannedFailed),
 		cmp.Compare(b.Outage.Seconds, a.Outage.Seconds),
 		cmp.Compare(b.Failed+b.Uncounted, a.Failed+a.Uncounted),
 		a.Since.Compare(b.Since),
 	)
+}
+
+// TitleOf returns a title for the sum of some episodes of one incident. The incident's own title names only its worst
+// harm, so it does not do if they have several kinds, or if only some are optional.
+func TitleOf(episodes []Episode) string {
+	const mostNamed = 3
+
+	type sort struct {
+		harm       api.HarmKind
+		isOptional bool
+	}
+	worstFirst := slices.SortedStableFunc(slices.Values(episodes), func(a, b Episode) int {
+		switch {
+		case a.IsCritical() == b.IsCritical():
+			return cmp.Compare(b.Requests, a.Requests)
+		case a.IsCritical():
+			return -1
+		}
+		return 1
+	})
+	var titles []string
+	isNamed, others := map[sort]bool{}, map[string]bool{}
+	for _, e := range worstFirst {
+		s, title := sort{e.Harm, e.IsOptional()}, e.OwnTitle
+		if s.isOptional {
+			title += " (optional)"
+		}
+		switch {
+		case slices.Contains(titles, title):
+		case isNamed[s] || len(titles) == mostNamed:
+			others[title] = true
+		default:
+			isNamed[s], titles = true, append(titles, title)
+		}
+	}
+	if len(titles) == 1 {
+		return episodes[0].Title
+	}
+	if len(others) > 0 {
+		titles = append(titles, "and "+words.Plural(len(others), "more problem"))
+	}
+	return strings.Join(titles, "; ")
 }

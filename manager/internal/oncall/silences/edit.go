@@ -98,13 +98,16 @@ func (s *Store) Edit(ctx context.Context, id string, r api.SilenceRequest, edito
 	if hasBegun := !old.StartsAt.After(now); hasBegun && !r.StartsAt.After(now) {
 		edited.StartsAt = old.StartsAt
 	}
+	if err := edited.declare(r.Planned, &old); err != nil {
+		return api.Silence{}, err
+	}
 	if keepsMatchers {
 		edited.KnowsNames, edited.Routes = old.KnowsNames, old.Routes
 	}
 	edited.Former = old.Former
 	keepsTimes := edited.StartsAt.Equal(old.StartsAt) && edited.EndsAt.Equal(old.EndsAt) && reflect.DeepEqual(edited.Repeat, old.Repeat)
 	switch {
-	case keepsMatchers && keepsTimes:
+	case keepsMatchers && keepsTimes && (old.isPlan() || !r.Planned):
 		edited.Saved = old.Saved
 	case len(old.Former) >= maxEdits:
 		return api.Silence{}, httpkit.Fail(http.StatusConflict, "silence %s has had %d edits, which is the limit: add another, and end this one", id, maxEdits)
@@ -115,6 +118,18 @@ func (s *Store) Edit(ctx context.Context, id string, r api.SilenceRequest, edito
 		return api.Silence{}, err
 	}
 	return s.shownAfterSave(ctx, &edited, &preview), nil
+}
+
+// declare says whether an edited silence is a plan. Its whole length counts for a declaration, so that edits cannot
+// renew one for ever. That of the old terms lapses once they are too long.
+func (s *silence) declare(isAsked bool, old *silence) error {
+	err := s.checkDeclaration()
+	if isAsked && err != nil {
+		return err
+	}
+	s.Saved.IsDeclared = (isAsked || old.asSaved().IsDeclared) && err == nil
+	s.Saved.IsLong = s.Saved.IsLong && !s.Saved.IsDeclared
+	return nil
 }
 
 func (s *Store) toEdit(id string) (silence, error) {

@@ -1,6 +1,7 @@
 package silences
 
 import (
+	"fmt"
 	"net/http"
 	"reflect"
 	"strconv"
@@ -117,4 +118,39 @@ func TestAPastStartDoesNotMoveTheEnd(t *testing.T) {
 			t.Errorf("a silence that is over: got %v; want 400", err)
 		}
 	})
+}
+
+// TestALongSilenceIsPlannedOnlyOnceDeclared has outages from minute 10 and from minute 40 to minute 80.
+func TestALongSilenceIsPlannedOnlyOnceDeclared(t *testing.T) {
+	for name, c := range map[string]struct {
+		duration  string
+		isPlanned bool
+		edit      api.SilenceRequest
+		want      string
+	}{
+		"short":          {"1d", false, api.SilenceRequest{}, "true true 70 40"},
+		"long":           {"2d", false, api.SilenceRequest{}, "false false 0 0"},
+		"declared":       {"7d", true, api.SilenceRequest{Reason: "other words"}, "true true 70 40"},
+		"declared later": {"2d", false, api.SilenceRequest{Planned: true}, "false true 0 40"},
+		"extended":       {"2d", true, api.SilenceRequest{Duration: "3d"}, "true true 70 40"},
+		"overextended":   {"2d", true, api.SilenceRequest{Duration: "30d"}, "true false 70 40"},
+	} {
+		withStore(t, func(t *testing.T, open func() *Store) {
+			start, s, r := time.Now(), open(), request("backend = db")
+			r.Duration, r.Planned = c.duration, c.isPlanned
+			created := must(s.Create(t.Context(), r, "ann"))
+			testkit.Step(30 * time.Minute)
+			must(s.Edit(t.Context(), created.ID, c.edit, "bob"))
+			testkit.Step(time.Hour)
+
+			s = open()
+			early, late := plannedMinutes(s, "db", start, 10, 80), plannedMinutes(s, "db", start, 40, 80)
+			if got := fmt.Sprint(created.Planned, s.List()[0].Planned, early, late); got != c.want {
+				t.Errorf("%s: got %s; want %s", name, got, c.want)
+			}
+			if _, err := s.Edit(t.Context(), created.ID, api.SilenceRequest{Duration: "7d", Planned: true}, "bob"); err == nil {
+				t.Errorf("%s: an edit has declared over seven days", name)
+			}
+		})
+	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // LabelIncidentID is the name under which matchers see the id of an incident.
@@ -83,7 +84,10 @@ func (s *Set) fits(one *silence, sub *Subject) bool {
 
 func (s *Set) matcherFits(one *silence, m *matcher, sub *Subject) bool {
 	label, hasLabel := sub.alert.Labels[m.Name]
+	namesIncident := (m.Name == labelIncident && !m.isNegative()) || (m.Name == LabelIncidentID && m.Type == labels.MatchEqual)
 	switch {
+	case namesIncident && sub.joined != nil:
+		return s.fitsJoined(one, m, sub)
 	case m.aspect == "" && m.Name == labelBackend:
 		return s.fitsBackends(m, sub)
 	case m.aspect == "":
@@ -106,6 +110,39 @@ func (s *Set) matcherFits(one *silence, m *matcher, sub *Subject) bool {
 	}
 	// A problem of a group's gateways concerns all their endpoints.
 	return (sub.isOwnRule || len(sub.groups) == 0) && m.Matches("")
+}
+
+// fitsJoined reports whether the id or the label of an incident fits each of its causes. It names those that the
+// incident had when the silence was saved. A cause also has the label that it would have had alone.
+func (s *Set) fitsJoined(one *silence, m *matcher, sub *Subject) bool {
+	namesWhole := fitsAll(m, s.label(sub, m.Name), m.names)
+	return !slices.ContainsFunc(sub.joined, func(e api.IncidentEpisode) bool {
+		own, isFurther := strings.CutPrefix(e.Key, labelIncident+"/")
+		wasKnown := !isFurther || !one.asSaved().Time.Before(e.Joined)
+		isNamed := isFurther && m.Name == labelIncident && m.Matches(own)
+		return !isNamed && !(namesWhole && wasKnown)
+	})
+}
+
+// HeldUntil returns when the silences that have matched a subject at some time have stopped to. It looks no further
+// than now, and returns zero if none has matched.
+func (s *Set) HeldUntil(sub *Subject, at, now time.Time) time.Time {
+	held := s.windowsOf(sub, timerange.Span{Since: at, Until: now.Add(1)})
+	if len(held) == 0 || held[0].Since.After(at) {
+		return time.Time{}
+	}
+	return held[0].Until
+}
+
+// windowsOf returns the times of a range in which any silence fits a subject.
+func (s *Set) windowsOf(sub *Subject, within timerange.Span) timerange.Spans {
+	var held []timerange.Span
+	for one := range s.allInForce {
+		if windows := one.windows(within); windows != nil && s.fits(&one, sub) {
+			held = append(held, windows...)
+		}
+	}
+	return timerange.Union(held...)
 }
 
 // fittedBefore reports whether a matcher fits by the rules of the versions that knew only labels, groups, backends

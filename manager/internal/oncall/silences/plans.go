@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"net/http"
 	"slices"
 	"time"
 
@@ -12,10 +13,11 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/report/brief"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
+	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/outages"
 )
 
-// A short silence or window that is older than some harm has announced that harm. This file finds such plans, and
+// A short or declared silence, or a window, that is older than some harm has announced that harm. This file finds such plans, and
 // keeps them for reports after their silences have left the list.
 
 const (
@@ -23,8 +25,8 @@ const (
 	pastPlansPrefix = "planned-silences/"
 	// They are kept as long as incidents, within a bound.
 	keepPlansMonths, maxPastPlans = 13, 3000
-	// longestPlan keeps a forgotten silence from excusing every outage.
-	longestPlan = day
+	// longestPlan keeps a forgotten silence from excusing every outage. One that is declared a plan may be longer.
+	longestPlan, longestDeclared = day, 7 * day
 )
 
 // saved has what the manager knew when a silence was saved.
@@ -32,14 +34,16 @@ type saved struct {
 	Time time.Time `json:"time"`
 	// IsLong says that it was no plan, which ending it early does not change.
 	IsLong bool `json:"long,omitempty"`
+	// IsDeclared says that it was declared a plan.
+	IsDeclared bool `json:"declared,omitempty"`
 	// Running has the keys of the incidents that lasted.
 	Running []string `json:"running,omitempty"`
 	// Interval is the longest time between two exports of its services. The times of their harm are known no better.
 	Interval time.Duration `json:"interval,omitempty"`
 }
 
-func (s *Store) noteSaved(one *silence, now time.Time) {
-	one.Saved = &saved{Time: now, IsLong: one.isLong()}
+func (s *Store) noteSaved(one *silence, now time.Time, isDeclared bool) {
+	one.Saved = &saved{Time: now, IsLong: one.isLong() && !isDeclared, IsDeclared: isDeclared}
 	for _, in := range s.o.History.Current() {
 		if in.Until.IsZero() {
 			one.Saved.Running = append(one.Saved.Running, in.Key)
@@ -51,6 +55,29 @@ func (s *Store) noteSaved(one *silence, now time.Time) {
 }
 
 func (s *silence) isLong() bool { return s.Repeat == nil && s.EndsAt.Sub(s.StartsAt) > longestPlan }
+
+// mayBeDeclared reports whether a silence is short enough to be declared a plan.
+func (s *silence) mayBeDeclared() bool {
+	return s.Repeat != nil || s.EndsAt.Sub(s.StartsAt) <= longestDeclared
+}
+
+// isPlan reports whether it counts as planned work. One for a single incident is younger than that.
+func (s *silence) isPlan() bool { return !s.asSaved().IsLong && !s.isOfIncident() }
+
+func (s *silence) isOfIncident() bool {
+	return slices.ContainsFunc(s.Matchers, func(m api.Matcher) bool { return m.Name == LabelIncidentID && m.Op == "=" })
+}
+
+// checkDeclaration says why a silence cannot be declared a plan.
+func (s *silence) checkDeclaration() error {
+	switch {
+	case s.isOfIncident():
+		return httpkit.Fail(http.StatusBadRequest, "planned: an incident that has begun cannot be planned work")
+	case !s.mayBeDeclared():
+		return httpkit.Fail(http.StatusBadRequest, "planned: only a silence of up to seven days can be planned work; choose an earlier end")
+	}
+	return nil
+}
 
 // asSaved also serves the silences of older versions, which were saved at their start or before.
 func (s *silence) asSaved() saved {
@@ -150,17 +177,7 @@ func (s *Store) plansOf(e *outages.Episode) (_ timerange.Spans, hasOthers bool) 
 
 // Held returns the times of a range in which any silence fits some harm.
 func (s *Store) Held(harm *api.Incident, within timerange.Span) timerange.Spans {
-	return s.Set().held(harm, within)
-}
-
-func (s *Set) held(harm *api.Incident, within timerange.Span) timerange.Spans {
-	var held []timerange.Span
-	for one := range s.allInForce {
-		if windows := one.windows(within); windows != nil && s.fits(&one, subjectOfHarm(harm)) {
-			held = append(held, windows...)
-		}
-	}
-	return timerange.Union(held...)
+	return s.Set().windowsOf(subjectOfHarm(harm), within)
 }
 
 // MarkHeld returns an incident for the receivers. Its episodes that a silence fits are no news, although the silence
@@ -174,10 +191,10 @@ func (s *Set) MarkHeld(whole api.Incident, now time.Time) api.Incident {
 	for i, e := range whole.Episodes {
 		in := whole
 		in.Kind, in.Severity, in.Backends = e.Kind, e.Severity, e.Backends
-		in.BackendAddress = e.BackendAddress
+		in.BackendAddress, in.Until, in.Episodes = e.BackendAddress, e.Until, whole.Episodes[i:i+1]
 		in.Endpoints, in.EndpointCount = e.Endpoints, e.EndpointCount
 		lastSeen := cmp.Or(e.Until, now)
-		isHeld := len(s.held(&in, timerange.Span{Since: lastSeen, Until: lastSeen.Add(1)})) > 0
+		isHeld := len(s.windowsOf(subjectOfHarm(&in), timerange.Span{Since: lastSeen, Until: lastSeen.Add(1)})) > 0
 		if isHeld {
 			whole.Episodes[i].Announced = time.Time{}
 		}
@@ -200,6 +217,7 @@ func subjectOfHarm(in *api.Incident) *Subject {
 	sub := &Subject{alert: alertOf(in), incident: in, isHarm: true, groups: in.Groups, backends: in.Backends}
 	sub.blaming = []api.Incident{{Backends: in.Backends, BackendAddress: in.BackendAddress}}
 	sub.kinds = []api.IncidentKind{in.Kind}
+	sub.joined = joinedOf(in)
 	if len(in.Endpoints) >= in.EndpointCount {
 		sub.endpoints = in.Endpoints
 	}

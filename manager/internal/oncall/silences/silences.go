@@ -176,8 +176,11 @@ func (s *Store) prepare(ctx context.Context, r api.SilenceRequest, now time.Time
 			return one, preview, httpkit.Fail(http.StatusBadRequest, "there is no incident %.40q; `binnacle incidents` lists their ids", m.Value)
 		}
 	}
+	if err := one.checkDeclaration(); err != nil && r.Planned {
+		return one, preview, err
+	}
 	preview, err = s.preview(ctx, &one)
-	s.noteSaved(&one, now)
+	s.noteSaved(&one, now, r.Planned)
 	return one, preview, err
 }
 

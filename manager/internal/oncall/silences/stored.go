@@ -79,7 +79,8 @@ func (s *silence) holds(t time.Time) bool {
 // at returns the silence with its state at some time.
 func (s *silence) at(t time.Time) api.Silence {
 	shown := s.Silence
-	shown.Version = etag.Of(s.Matchers, s.StartsAt, s.EndsAt, s.Repeat, s.Reason)
+	shown.Planned = s.isPlan()
+	shown.Version = etag.Of(s.Matchers, s.StartsAt, s.EndsAt, s.Repeat, s.Reason, shown.Planned)
 	w, isLeft := s.window(t)
 	switch {
 	case !isLeft:

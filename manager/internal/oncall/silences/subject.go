@@ -29,6 +29,8 @@ type Subject struct {
 	kinds     []api.IncidentKind
 	// blaming has the incidents that say which ports of those backends fail.
 	blaming []api.Incident
+	// joined has the episodes that it is about, if their incident has several causes that began together.
+	joined []api.IncidentEpisode
 	// recovered is set for the alert of a fixed rule, which fires for minutes after its harm has ended.
 	recovered time.Time
 }
@@ -48,6 +50,7 @@ func SubjectOf(a api.Alert, in *api.Incident, line string, harms ...Harm) *Subje
 		a = alertOf(in)
 	}
 	sub := &Subject{alert: a, incident: in, line: line, groups: in.Groups}
+	sub.joined = joinedOf(in)
 	sub.isOwnRule = !alerting.IsBuiltIn(a.Name())
 	sub.isHarm = alerting.IsOfTraffic(a.Name())
 	if g, isOfGroup := alerting.GroupOf(a); isOfGroup && len(sub.groups) == 0 {
@@ -110,6 +113,16 @@ func (sub *Subject) addHarms(harms []Harm) {
 	if !hasAllEndpoints {
 		sub.endpoints = nil
 	}
+}
+
+// joinedOf returns Subject.joined: the episodes that last, or else all.
+func joinedOf(in *api.Incident) (joined []api.IncidentEpisode) {
+	for _, e := range in.Episodes {
+		if !e.Joined.IsZero() && (e.Until.IsZero() || !in.Until.IsZero()) {
+			joined = append(joined, e)
+		}
+	}
+	return joined
 }
 
 // kindsOf returns the kinds of the episodes that last, or else of all.

@@ -136,7 +136,9 @@ func outageOf(a, before api.Availability) (text string) {
 		text += " " + u.String()
 	}
 	if unplanned := a.Requests - a.PlannedFailed; a.PlannedFailed > 0 && unplanned > 0 {
-		text += fmt.Sprintf(" Without %s, %s %% were good.", words.Count(a.PlannedFailed, "planned failure"), words.GoodPercent(unplanned, a.Failed-a.PlannedFailed))
+		planned := about(a.PlannedEstimated) + words.Count(a.PlannedFailed, "planned failure")
+		share := about(a.PlannedEstimated) + words.GoodPercent(unplanned, a.Failed-a.PlannedFailed)
+		text += fmt.Sprintf(" Without %s, %s %% were good.", planned, share)
 	}
 	return text
 }
@@ -280,11 +282,32 @@ func (f *facts) deploysOf(g binnacle.Group) []string {
 			deploys.add(r.State == api.RolloutFailed || r.State == api.RolloutRollingBack)
 		}
 	}
-	texts := slices.Concat(deploys.sentence("deploy"), restarts.sentence("restart"), loops.sentence("crash loop"))
+	texts := slices.Concat(deploys.sentence("deploy"), restarts.sentence("restart"), loops.sentence("crash loop"), f.backendDeploysOf(g))
 	if texts == nil {
 		return []string{"No deploys."}
 	}
 	return texts
+}
+
+// backendDeploysOf names the last version of each backend, the latest first. It leaves out records that never ran.
+func (f *facts) backendDeploysOf(g binnacle.Group) []string {
+	var count int
+	var latest []string
+	isNamed := map[string]bool{}
+	for _, d := range slices.Backward(f.backendDeploys) {
+		if d.Group != g || d.Traces == api.TracesMissing {
+			continue
+		}
+		count++
+		if !isNamed[d.Backend] {
+			isNamed[d.Backend] = true
+			latest = append(latest, name(d.Backend)+" to "+name(d.Version))
+		}
+	}
+	if count == 0 {
+		return nil
+	}
+	return []string{words.Count(count, "deploy") + words.Agree(len(latest), " of a backend: ", " of backends: ") + some(latest) + "."}
 }
 
 // impersonal has the matchers whose values cannot name a person.

@@ -33,3 +33,16 @@ func TestNoCrashIsADeploy(t *testing.T) {
 		t.Errorf("got %q; want %q", got, want)
 	}
 }
+
+func TestDeploysOfBackendsAreNamed(t *testing.T) {
+	known := facts{backendDeploys: []api.BackendDeploy{
+		{Backend: "orders", Version: "1.1"},
+		{Backend: "seats", Version: "3.0"},
+		{Backend: "orders", Version: "1.2"},
+		{Backend: "orders", Version: "1.3", Traces: api.TracesMissing},
+		{Backend: "orders", Version: "2.0", Group: "staging"},
+	}}
+	if got, want := strings.Join(known.deploysOf(""), " "), "3 deploys of backends: orders to 1.2; seats to 3.0."; got != want {
+		t.Errorf("got %q; want %q", got, want)
+	}
+}

@@ -35,6 +35,8 @@ type Writer struct {
 	Rollouts     func(context.Context) ([]api.Rollout, error)
 	Silences     func(hasGroup func(binnacle.Group) bool) []api.Silence
 	Services     func() services.Directory
+	// BackendDeploys has the oldest first.
+	BackendDeploys func(since, until time.Time) []api.BackendDeploy
 }
 
 // A week has the traffic of seven days.
@@ -57,6 +59,8 @@ type facts struct {
 	rollouts    []api.Rollout
 	silences    []api.Silence
 	audience    notify.Audience
+
+	backendDeploys []api.BackendDeploy
 }
 
 // Write returns the paragraphs about the week that ends at a time. That of a service has two lines.
@@ -96,6 +100,10 @@ func (w Writer) gather(ctx context.Context, to notify.Audience, until time.Time)
 	}
 	for i, d := range f.deploys {
 		f.deploys[i].Group = heirs.Of(d.Group)
+	}
+	for _, d := range w.BackendDeploys(since, until) {
+		d.Group = heirs.Of(d.Group)
+		f.backendDeploys = append(f.backendDeploys, d)
 	}
 	f.rollouts = slices.DeleteFunc(f.rollouts, func(r api.Rollout) bool { return r.Started.Before(since) || r.Started.After(until) })
 	return f, cmp.Or(errs[:]...)

@@ -11,8 +11,8 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 )
 
-// place gives a finding to the episodes that have its cause. A new cause joins an episode, reopens one, adds one to an
-// incident, or begins an incident, whichever fits first.
+// place gives a finding to the episodes that have its cause. A new cause joins an episode, reopens one, follows one,
+// joins an incident that has begun with it, or begins an incident, whichever fits first.
 func (m *maker) place(f *harm.Finding) {
 	var isKnown bool
 	for in, e := range m.lasting() {
@@ -31,17 +31,20 @@ func (m *maker) place(f *harm.Finding) {
 		return
 	}
 	if in, e := m.find(f, m.isRepeatedBy); e != nil {
-		if e.reopen(f) && !in.closed.IsZero() {
-			in.Returns++
-		}
+		m.reopen(in, e, f)
 		m.take(in, e, f)
 		return
 	}
-	in, _ := m.find(f, m.belongsWith)
-	if in == nil && m.hasRoom(f.Place.Group) {
-		in = m.open(history.KeyPrefix+f.Name(), f.Place.Group)
+	if in, with := m.find(f, m.belongsWith); in != nil {
+		m.take(in, m.follower(in, with, f), f)
+		return
 	}
-	if in != nil {
+	if in, _ := m.find(f, (*episode).beganTogether); in != nil && len(in.episodes) < maxJoined {
+		m.take(in, m.join(in, f), f)
+		return
+	}
+	if m.hasRoom(f.Place.Group) {
+		in := m.open(history.KeyPrefix+f.Name(), f.Place.Group)
 		m.take(in, m.begin(in, f), f)
 	}
 }
@@ -90,16 +93,30 @@ func (m *maker) take(in *Incident, e *episode, f *harm.Finding) {
 	in.closed = time.Time{}
 }
 
-// begin returns a new episode for a finding.
-func (m *maker) begin(in *Incident, f *harm.Finding) *episode {
-	if n := len(in.episodes); n >= maxEpisodes {
-		last := in.episodes[n-1]
+// follower returns the episode for a finding that belongs with another episode, in the strand of that.
+func (m *maker) follower(in *Incident, with *episode, f *harm.Finding) *episode {
+	earlier := in.strand(with.Strand)
+	if in.isFull(with) {
+		last := earlier[len(earlier)-1]
 		if !last.lasts() {
 			last.reopen(f)
 		}
 		return last
 	}
-	e := &episode{id: m.nextID(), detected: m.Now}
+	wasBurn := in.isBurn()
+	e := m.begin(in, f)
+	e.Strand, e.Joined = with.Strand, with.Joined
+	// People hear of one event once.
+	e.isNews = !wasBurn && !slices.ContainsFunc(earlier, func(old *episode) bool {
+		isToldAlone := (old.isNews || !old.Announced.IsZero()) && !old.isAt(f) && !f.Change.IsSame(old.change)
+		return old.beganWith(f) && !isToldAlone
+	})
+	return e
+}
+
+// begin adds an episode for a finding.
+func (m *maker) begin(in *Incident, f *harm.Finding) *episode {
+	e := &episode{id: m.nextID(), detected: m.Now, began: f.Beginning}
 	for other, old := range m.all {
 		if other.Group == in.Group && old.hasSymptom(f) && old.isAt(f) && !old.lasts() && old.reached.Before(f.Until) {
 			e.floor = timerange.Later(e.floor, old.reached)
@@ -111,12 +128,6 @@ func (m *maker) begin(in *Incident, f *harm.Finding) *episode {
 		e.Since, e.Severity = timerange.Earlier(e.Since, in.Since), in.Severity
 		in.episodes = nil
 	}
-	// People hear of one event once, unless another program turns out to be harmed after their message.
-	e.isNews = len(in.episodes) > 0 && !slices.ContainsFunc(in.episodes, func(old *episode) bool {
-		isOtherProgram := old.blamesHostOf(f) && !old.blames(f) && !old.isAt(f) && !f.Change.IsSame(old.change)
-		isToldAlone := (old.isNews || !old.Announced.IsZero()) && !old.isAt(f) && !f.Change.IsSame(old.change)
-		return old.beganWith(f) && !isToldAlone && (!isOtherProgram || old.detected.Equal(m.Now))
-	})
 	in.episodes = append(in.episodes, e)
 	return e
 }
@@ -159,11 +170,51 @@ func (m *maker) isRepeatedBy(e *episode, f *harm.Finding) bool {
 // hasCauseOf reports whether a finding has the cause of an episode that lasts or has just ended.
 func (m *maker) hasCauseOf(e *episode, f *harm.Finding) bool {
 	isRecent := e.lasts() || m.Now.Sub(timerange.Later(e.Until, e.recovered)) <= reopenWithin
-	isSameBackend := m.blamesServiceOf(e, f) || len(f.Backends) == 0 || len(e.blamed) == 0
-	isSameNode := f.Place.Node == "" || len(e.Nodes) == 0 || slices.Contains(e.Nodes, f.Place.Node)
 	isSameClient := e.lockedOut == nil || slices.ContainsFunc(e.lockedOut, func(c string) bool { return f.Consumers[c] > 0 })
 	isUsual := !e.UsualSince.IsZero() || e.Declared != nil
-	return e.hasSymptom(f) && isRecent && isSameBackend && isSameNode && isSameClient && !isUsual
+	if !e.hasSymptom(f) || !isRecent || !isSameClient || isUsual {
+		return false
+	}
+	// Harm can spread while it lasts, and each spool has only its own gateway.
+	if e.lasts() || f.IsLate {
+		mayHaveBackend := m.blamesServiceOf(e, f) || len(f.Backends) == 0 || len(e.blamed) == 0
+		return mayHaveBackend && (f.Place.Node == "" || len(e.Nodes) == 0 || slices.Contains(e.Nodes, f.Place.Node))
+	}
+	return m.hasBackendsOf(e, f) && e.hasNodesOf(f)
+}
+
+// hasBackendsOf reports whether a finding blames what an episode has: most of its backends, or none. The first few
+// requests of a return show only some backends, so it is enough that the detector has found the same place again.
+func (m *maker) hasBackendsOf(e *episode, f *harm.Finding) bool {
+	if slices.ContainsFunc(e.Scopes, func(s history.Scope) bool { return s.Place == f.Place }) {
+		return true
+	}
+	if len(f.Backends) == 0 || len(e.Backends) == 0 {
+		return len(f.Backends) == 0 && len(e.Backends) == 0
+	}
+	names := m.Names.Backends.Of(f.Place.Group)
+	others := slices.DeleteFunc(slices.Clone(e.Backends), func(own binnacle.BackendID) bool {
+		// The hosts of one backend have its name, or are called by the same endpoints.
+		return slices.Contains(f.Callees, own) || slices.ContainsFunc(f.Backends, func(h harm.Hit) bool {
+			return h.Backend == own || (names.NameOf(own) != "" && names.NameOf(own) == names.NameOf(h.Backend))
+		})
+	})
+	return m.blamesServiceOf(e, f) && 2*len(others) < len(e.Backends)
+}
+
+// hasNodesOf reports whether a finding harms the gateways to which an episode was confined, or all as that has.
+func (e *episode) hasNodesOf(f *harm.Finding) bool {
+	nodes := harm.Cluster{*f}.Nodes()
+	if len(e.Nodes) == 0 {
+		return len(nodes) == 0
+	}
+	if len(nodes) == 0 { // Few requests cannot prove that the others are spared.
+		for _, h := range f.Nodes {
+			nodes = append(nodes, h.Node)
+		}
+	}
+	isOther := func(id binnacle.NodeID) bool { return !slices.Contains(e.Nodes, id) }
+	return len(nodes) > 0 && !slices.ContainsFunc(nodes, isOther)
 }
 
 // belongsWith reports whether a finding is of the same incident as an episode, although it is no part of that.
@@ -176,8 +227,12 @@ func (m *maker) belongsWith(e *episode, f *harm.Finding) bool {
 	})
 	haveClientsLeft := f.HarmKind() == api.HarmMissing && e.kind() != api.HarmMissing
 	// The harm has not ended if the finding has no more than a chance of a few served requests before it.
-	goesOn := (e.lasts() || f.Beginning.IsPrompt(e.Until)) && !haveClientsLeft
-	isOneEvent := e.beganWith(f) && (m.blamesServiceOf(e, f) || e.blamesHostOf(f))
+	end := e.Until
+	if f.Change.Prompt { // A stock gateway that is replaced loses its last export.
+		end = end.Add(e.startSlack())
+	}
+	goesOn := (e.lasts() || f.Beginning.IsPrompt(end)) && !haveClientsLeft
+	isOneEvent := e.beganWith(f) && m.blamesServiceOf(e, f)
 	hasSpread := m.hasCauseOf(e, f) && e.isAt(f)
 	return f.Change.IsSame(e.change) || hasSpread || (goesOn && (e.isAtEndpointsOf(f) || isSameGateway || isOneEvent))
 }
@@ -191,15 +246,11 @@ func (e *episode) blames(f *harm.Finding) bool {
 	return slices.ContainsFunc(f.Backends, func(h harm.Hit) bool { return slices.Contains(e.blamed, h.Backend) })
 }
 
-// blamesHostOf reports whether a finding has the symptom of an episode at any port of the same host.
-func (e *episode) blamesHostOf(f *harm.Finding) bool {
-	return e.hasSymptom(f) && slices.ContainsFunc(f.Backends, func(h harm.Hit) bool {
-		host, _ := h.Backend.Split()
-		return slices.ContainsFunc(e.blamed, func(own binnacle.BackendID) bool {
-			ownHost, _ := own.Split()
-			return ownHost == host
-		})
-	})
+// beganTogether reports whether a finding has begun with an episode, or with its last return.
+func (e *episode) beganTogether(f *harm.Finding) bool {
+	own := e.began
+	own.Since = timerange.Later(e.Since, e.Returned)
+	return e.Kind != api.IncidentBurn && own.IsWith(f.Beginning)
 }
 
 // beganWith reports whether a finding is of the event that began an episode.

@@ -31,10 +31,13 @@ type episode struct {
 	past, harm harm.Sum
 	// endpoints has those that findings have named, and suspects the others that they can harm.
 	endpoints, suspects limits
-	blamed              []binnacle.BackendID
+	// blamed has the backends that findings have named, and told those that people have heard of with it.
+	blamed, told []binnacle.BackendID
 	// lockedOut has the digests of the consumers that findings were confined to.
 	lockedOut []string
 
+	// began is the beginning of the finding that has begun or last reopened it, or zero.
+	began  harm.Beginning
 	change harm.Change
 	// lookUp is set while the change before another start than that of its findings is not known.
 	lookUp harm.Beginning
@@ -165,6 +168,7 @@ func (e *episode) reopen(f *harm.Finding) (hasReturned bool) {
 	hasReturned = f.Until.After(e.Until) && !(f.IsLate && f.Beginning.Since.Sub(e.Until) <= harm.Together)
 	if hasReturned {
 		e.Returns++
+		e.began = f.Beginning
 		e.Returned = e.trail.resumed.UTC()
 		e.NotePause(history.Pause{Since: e.Until, Until: e.Returned})
 	}
@@ -193,6 +197,9 @@ func (m *maker) cover(e *episode, f *harm.Finding) {
 		isElsewhere := e.isShared && m.hasEpisode(func(o *episode) bool {
 			return o != e && o.isShared && o.endpoints.has(h.Endpoint()) && o.hasSymptom(f) && (o.lasts() || o.Until.After(e.Since))
 		})
+		if !isElsewhere && !e.endpoints.has(h.Endpoint()) && m.isInOtherStrand(e, f, h.Endpoint()) {
+			isElsewhere, e.isShared = true, true
+		}
 		if !isElsewhere {
 			named[h.Endpoint()] = cmp.Or(e.suspects[h.Endpoint()], f.Limits[h.Subject])
 		}
@@ -276,7 +283,11 @@ func (e *episode) atWorst() history.Record {
 func (s *State) Declared(stored map[string]history.Record) (all harm.Cluster) {
 	for in, e := range s.lasting() {
 		r := stored[in.Key]
-		if r.Group == in.Group && r.UsualSince.After(timerange.Later(e.Since, e.Announced)) {
+		declared := r.UsualSince
+		if d := r.DeclarationOf(&e.Record); d != nil && d != r.Declared {
+			declared = d.At
+		}
+		if r.Group == in.Group && declared.After(timerange.Later(e.Since, e.Announced)) {
 			all = append(all, e.findings...)
 		}
 	}

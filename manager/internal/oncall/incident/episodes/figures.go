@@ -122,7 +122,7 @@ func (m *maker) takeFigures(e *episode) {
 		e.Ending = harm.EndingIdle
 	}
 	// Inexact steps cannot correct the times that the detector has seen.
-	if got.Harmed > 0 && !got.isInexact && got.shape.until.Equal(e.reachedIfEnded()) {
+	if got.Harmed > 0 && !got.isInexact && got.turn.IsZero() && got.shape.until.Equal(e.reachedIfEnded()) {
 		m.takeBounds(e)
 	}
 	if c, isFound := m.Changes[e.id]; isFound && !e.lookUp.Since.IsZero() {

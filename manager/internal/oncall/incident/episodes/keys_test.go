@@ -14,14 +14,14 @@ import (
 
 var noon = time.Date(2030, 1, 1, 12, 0, 0, 0, time.UTC)
 
-// failing returns the finding that a backend fails the endpoint with its name.
+// failing returns the finding that a backend fails the endpoint with its name. It has begun with no other.
 func failing(id int, g binnacle.Group, backend binnacle.BackendID) harm.Finding {
 	place := harm.Subject{Group: g, Backend: backend}
 	f := harm.Finding{Cause: harm.Cause{Place: place, Symptom: harm.Symptom{Class: harm.Failed}}, ID: id, Until: noon}
 	f.Backends = []harm.Hit{{Subject: place}}
 	f.Endpoints = []harm.Hit{{Subject: harm.Subject{Group: g, Method: "GET", Route: "/" + string(backend)}}}
 	f.Endpoints[0].Harmed = 10
-	f.Beginning.Since = noon.Add(-harm.ExportInterval)
+	f.Beginning.Since, f.Beginning.Gap = noon.Add(-harm.ExportInterval), time.Minute
 	return f
 }
 
@@ -89,5 +89,23 @@ func TestStoredIncidentOfTwoGroupsGoesOn(t *testing.T) {
 	s = Make(s, Facts{Now: noon.Add(harm.Tick)})
 	if len(s.Incidents) != 1 || s.Incidents[0].Key != r.Key || len(s.Incidents[0].ByGroup()) != len(r.Groups) {
 		t.Fatalf("got %+v; want the stored incident, with an alert for each group", s.Incidents)
+	}
+}
+
+func TestNoBoundDropsACauseThatBeginsWithOthers(t *testing.T) {
+	const causes = maxJoined + 5
+
+	facts := Facts{Now: noon}
+	for i := range causes {
+		f := failing(i+1, "shop", binnacle.BackendID(fmt.Sprint("b", i)))
+		f.Beginning.Gap = time.Second
+		facts.Findings = append(facts.Findings, f)
+	}
+	var strands []int
+	for _, in := range Make(State{}, facts).Incidents {
+		strands = append(strands, len(in.Strands()))
+	}
+	if want := []int{maxJoined, causes - maxJoined}; !slices.Equal(strands, want) {
+		t.Errorf("got incidents with %v causes; want %v", strands, want)
 	}
 }

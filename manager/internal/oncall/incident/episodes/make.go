@@ -19,8 +19,6 @@ const (
 	reopenWithin = alerting.ReopenWithin
 	// keptFor is how long it is remembered. Its alert resolves only after it has expired.
 	keptFor = 2 * reopenWithin
-	// maxEpisodes bounds the episodes of an incident. The last one takes all further causes.
-	maxEpisodes = 12
 )
 
 // A State is a result of Make. It is never changed, so any goroutine may read it. The zero value has no incident.
@@ -143,7 +141,7 @@ func (s *State) lasting() iter.Seq2[*Incident, *episode] {
 // expire ends the alerts of the incidents that can no longer be reopened, and later forgets them.
 func (m *maker) expire() {
 	m.Incidents = slices.DeleteFunc(m.Incidents, func(in *Incident) bool {
-		if !in.isExpired && !in.closed.IsZero() && m.Now.Sub(timerange.Later(in.closed, in.Until)) > reopenWithin && !m.isContinued(in) {
+		if !in.isExpired && !in.closed.IsZero() && m.Now.Sub(timerange.Later(in.closed, in.Until)) > reopenWithin && !m.isContinued(in, in.episodes) {
 			in.IsPast, in.isExpired = true, true
 			in.closed = m.Now.Add(-reopenWithin)
 		}
@@ -171,6 +169,7 @@ func (m *maker) sumUp() {
 			in.sumUpSilent(m.Names)
 		} else {
 			m.announce(in)
+			m.clearStrands(in)
 			m.countUsers(in)
 			in.Worst = in.combine((*episode).atWorst)
 			in.Record = in.combine(func(e *episode) history.Record { return e.Record })
@@ -206,6 +205,7 @@ func (in *Incident) combine(recordOf func(*episode) history.Record) history.Reco
 	r.AllClear = in.AllClear
 	r.Relapsed = in.Relapsed
 	r.Declared = in.Declared
+	r.UsualParts = in.UsualParts
 	r.ReportedUsers = in.ReportedUsers
 	r.UserLinks = in.UserLinks
 	r.CriticalBecause = ""
@@ -238,12 +238,12 @@ func (in *Incident) Raised(now time.Time) []history.Record {
 	})
 }
 
-// Harmed returns all endpoints and backends of the episodes that last, or of all once the incident has ended. The
-// endpoints are nil if a part of its harm has none. An empty backend stands for harm that blames none.
-func (in *Incident) Harmed() (endpoints []api.IncidentEndpoint, backends []binnacle.BackendID) {
-	isWhole := true
-	for _, e := range in.episodes {
-		if in.IsUnreported() || (!e.lasts() && in.Until.IsZero()) {
+// harmedBy returns all endpoints and backends of those of some episodes that last, or of all once they have ended. The
+// endpoints are nil if a part of their harm has none. An empty backend stands for harm that blames none.
+func harmedBy(episodes []*episode) (endpoints []api.IncidentEndpoint, backends []binnacle.BackendID) {
+	isWhole, lasts := true, slices.ContainsFunc(episodes, (*episode).lasts)
+	for _, e := range episodes {
+		if e.lasts() != lasts {
 			continue
 		}
 		own := slices.Concat(e.harmedEndpoints(), e.Endpoints)

@@ -40,9 +40,10 @@ type figures struct {
 	// hasLaterRequests and hasLaterRejections say what its endpoints have had since its end, and goesOn that their
 	// last requests fail.
 	hasLaterRequests, hasLaterRejections, goesOn bool
-	// spread and rise are what split.go acts on.
-	spread spread
-	rise   time.Time
+	// These are what split.go acts on.
+	spread            spread
+	untold, recovered program
+	rise, turn        time.Time
 
 	// The traffic of was counted at some time, for an episode with a shape.
 	of    *Counted
@@ -94,6 +95,8 @@ func (m *maker) measure(cl *claim, c *Counted) figures {
 	if e.lasts() {
 		// The share of an endpoint is that of all gateways.
 		got.impacts = view{c.Edges, c.Steps, cl.cells, v.kind}.impacts(&got, during)
+		got.turn = v.findTurn(e)
+		v.findPartings(e, &got)
 		// One export makes up for the time in which the manager was away.
 		v.findSplits(e, &got, append(s.Pauses, failures.Period{Until: m.started.Add(c.Blur / 2)}))
 	} else {

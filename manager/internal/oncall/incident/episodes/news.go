@@ -22,6 +22,9 @@ func (m *maker) announce(in *Incident) {
 	isCritical := func(e *episode) bool { return e.Severity == api.Critical }
 	hasOutage := slices.ContainsFunc(in.episodes, func(e *episode) bool { return isCritical(e) && e.lasts() })
 	for _, e := range in.episodes {
+		if e.isNews || e.detected.Equal(m.Now) || in.released.IsZero() || in.released.Equal(m.Now) {
+			e.told = e.Backends
+		}
 		isAfterOutage := in.Severity == api.Critical && !isCritical(e)
 		switch {
 		case !e.isNews:
@@ -34,9 +37,9 @@ func (m *maker) announce(in *Incident) {
 	}
 }
 
-// hasPagedFor reports whether another episode was critical in the same event.
+// hasPagedFor reports whether another episode of the strand was critical in the same event.
 func (in *Incident) hasPagedFor(e *episode) bool {
-	return e.Announced.IsZero() && !e.isNews && slices.ContainsFunc(in.episodes, func(o *episode) bool {
+	return e.Announced.IsZero() && !e.isNews && slices.ContainsFunc(in.strand(e.Strand), func(o *episode) bool {
 		return o != e && o.Severity == api.Critical && (o.Since.Sub(e.Since).Abs() <= harm.Together || e.change.IsSame(o.change))
 	})
 }
@@ -50,10 +53,8 @@ func (in *Incident) hasHad(e *episode) bool {
 
 // noteDoubts sets IsImminent and CalmSince from the findings that last.
 func (in *Incident) noteDoubts(now time.Time) {
-	var findings harm.Cluster
 	var isImminent bool
 	for _, e := range in.episodes {
-		findings = append(findings, e.findings...)
 		isNear := (e.isImminent && e.lasts()) || slices.ContainsFunc(e.findings, func(f harm.Finding) bool { return f.IsImminent })
 		isImminent = isImminent || (isNear && !e.isOptional)
 	}
@@ -62,14 +63,20 @@ func (in *Incident) noteDoubts(now time.Time) {
 	if in.released.IsZero() && !in.IsImminent {
 		in.released = now
 	}
-	in.CalmSince = time.Time{}
-	for _, f := range findings {
-		if f.CalmSince.IsZero() {
-			in.CalmSince = time.Time{}
-			return
+	in.CalmSince = calmSince(in.episodes)
+}
+
+// calmSince returns the end of the last harm of some episodes, if later exports show all of them served without it.
+func calmSince(episodes []*episode) (since time.Time) {
+	for _, e := range episodes {
+		for _, f := range e.findings {
+			if f.CalmSince.IsZero() {
+				return time.Time{}
+			}
+			since = timerange.Later(since, f.CalmSince)
 		}
-		in.CalmSince = timerange.Later(in.CalmSince, f.CalmSince)
 	}
+	return since
 }
 
 // followAllClear notes an all-clear that is due before the next tick, whether or not a chat gets it. It also notes an
@@ -77,9 +84,9 @@ func (in *Incident) noteDoubts(now time.Time) {
 func (m *maker) followAllClear(in *Incident) {
 	shown := in.Record
 	shown.SetEpisodes()
-	in.IsHeld = !in.isExpired && (m.isContinued(in) || m.mayReturn(in))
+	in.IsHeld = !in.isExpired && m.isHeld(in, in.episodes)
 	end, due := alerting.AllClearOf(&shown.Incident)
-	if !in.IsHeld && !in.IsPast && end.After(in.AllClear) && due.Before(m.Now.Add(harm.Tick+harm.TickDelay)) {
+	if !in.IsHeld && !in.IsPast && end.After(in.AllClear) && m.isBeforeNextTick(due) {
 		in.AllClear = m.Now.UTC()
 	}
 	isOutage := shown.Until.IsZero() && shown.Severity == api.Critical
@@ -89,9 +96,18 @@ func (m *maker) followAllClear(in *Incident) {
 	in.Worst.AllClear, in.Worst.Relapsed = in.AllClear, in.Relapsed
 }
 
-// isContinued reports whether the endpoints of an episode that has ended fail in another, of any incident, whose own
-// all-clear is not due.
-func (m *maker) isContinued(in *Incident) bool {
+func (m *maker) isBeforeNextTick(t time.Time) bool {
+	return t.Before(m.Now.Add(harm.Tick + harm.TickDelay))
+}
+
+// isHeld reports whether the all-clear for some episodes of an incident must wait, because their requests may still fail.
+func (m *maker) isHeld(in *Incident, own []*episode) bool {
+	return m.isContinued(in, own) || m.mayReturn(in, own)
+}
+
+// isContinued reports whether the endpoints of one of some episodes that has ended fail in another, of any incident,
+// whose own all-clear is not due.
+func (m *maker) isContinued(in *Incident, own []*episode) bool {
 	for other, e := range m.all {
 		isOver := !e.lasts() && (other == in || m.Now.Sub(e.Until) >= alerting.AllClearAfter(other.Returns))
 		if other.Group != in.Group || e.Kind != api.IncidentFailing || isOver {
@@ -102,7 +118,7 @@ func (m *maker) isContinued(in *Incident) bool {
 			isEarlier := !ended.lasts() && (e.lasts() || e.Until.After(ended.Until))
 			return isAlike && isEarlier && ended.Kind != api.IncidentNoTraffic && ended.sharesEndpoint(e)
 		}
-		if slices.ContainsFunc(in.episodes, isSameHarm) {
+		if slices.ContainsFunc(own, isSameHarm) {
 			return true
 		}
 	}
@@ -113,10 +129,10 @@ func (e *episode) sharesEndpoint(o *episode) bool {
 	return slices.ContainsFunc(e.Endpoints, func(at api.IncidentEndpoint) bool { return o.endpoints.has(at) || slices.Contains(o.Endpoints, at) })
 }
 
-// mayReturn reports whether an incident shows first signs of a return: the latest requests to its endpoints have
-// failed, an export is overdue again, or its gateways keep crashing.
-func (m *maker) mayReturn(in *Incident) bool {
-	return slices.ContainsFunc(in.episodes, func(e *episode) bool {
+// mayReturn reports whether one of some episodes shows first signs of a return: the latest requests to its endpoints
+// have failed, an export is overdue again, or its gateways keep crashing.
+func (m *maker) mayReturn(in *Incident, own []*episode) bool {
+	return slices.ContainsFunc(own, func(e *episode) bool {
 		switch {
 		case e.lasts():
 			return false
@@ -151,7 +167,7 @@ func (s *State) HasNews(before *State) bool {
 		isWorse := in.Severity != old.Severity || len(in.episodes) != len(old.episodes) || !in.Relapsed.Equal(old.Relapsed)
 		for j := 0; !isWorse && j < len(in.episodes); j++ {
 			isWorse = !in.episodes[j].Announced.Equal(old.episodes[j].Announced) || in.episodes[j].Severity != old.episodes[j].Severity ||
-				in.episodes[j].Marked != old.episodes[j].Marked
+				in.episodes[j].Marked != old.episodes[j].Marked || !in.episodes[j].AllClear.Equal(old.episodes[j].AllClear)
 		}
 		return isReleased || hasReopened || isWorse || in.NewOrigins(&old.Record) != nil
 	})

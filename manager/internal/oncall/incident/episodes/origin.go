@@ -105,7 +105,7 @@ func (m *maker) locate(in *Incident, e *episode) {
 		}
 		switch {
 		case got.Newest.Sub(t.rival) < rivalAfter:
-		case len(in.episodes) < maxEpisodes:
+		case !in.isFull(e):
 			m.handOver(in, e, got)
 		default:
 			e.takeSighting(got)

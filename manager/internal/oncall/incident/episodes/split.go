@@ -82,6 +82,35 @@ func (v view) findSplits(e *episode, got *figures, pauses []failures.Period) {
 	}
 }
 
+// findTurn returns when clients began to get a 500 in place of a backend's 4xx, or the reverse. The detector has both
+// as one symptom. It returns zero if that has not happened.
+func (v view) findTurn(e *episode) time.Time {
+	const spared = 10
+
+	if !slices.ContainsFunc(e.Scopes, func(s history.Scope) bool { return s.Symptom.IsClientStatus() }) {
+		return time.Time{}
+	}
+	from, to := v.within(failures.Period{Since: timerange.Later(e.Since, e.Returned), Until: v.edges[len(v.edges)-1]})
+	for _, kind := range []api.HarmKind{api.HarmFailed, api.HarmClientError} {
+		steps := make([]harm.Ratio, to-from)
+		for i := range steps {
+			for at := range e.endpoints {
+				for _, cell := range v.cells[from+i][at] {
+					steps[i].Requests += cell.N
+					if cell.Kind == kind {
+						steps[i].Harmed += cell.N
+					}
+				}
+			}
+		}
+		i, after := riseIn(steps, spared, harm.AlarmEvidence)
+		if i > 0 && after.Share() > harm.Majority && v.edges[from+i].Sub(v.edges[from]) >= failures.LastingChange {
+			return v.edges[from+i]
+		}
+	}
+	return time.Time{}
+}
+
 // riseIn returns the likeliest step from which the share has been some times higher, and the requests since. The
 // step is 0 unless that has enough evidence.
 func riseIn(steps []harm.Ratio, times, evidence float64) (at int, since harm.Ratio) {
@@ -110,10 +139,16 @@ func (m *maker) split() bool {
 		case got.HasEnded() && m.outlasts(e):
 			e.past = e.harm
 			e.close(got.Until)
-		case len(in.episodes) >= maxEpisodes:
+		case in.isFull(e):
 			continue
 		case got.spread.endpoints != nil:
 			m.spread(in, e, got.spread)
+		case got.untold.endpoints != nil && !in.isWide():
+			m.partUntold(in, e, got.untold)
+		case got.recovered.endpoints != nil && len(in.episodes) < maxJoined:
+			m.part(in, e, got.recovered)
+		case !got.turn.IsZero():
+			m.cut(in, e, got.turn, got.turn)
 		case hasOtherReason:
 			next := m.cut(in, e, got.Changed, got.Changed)
 			next.isNews = next.isNews && !in.hasHad(next)
@@ -153,6 +188,7 @@ func (m *maker) successor(in *Incident, e *episode, since time.Time) *episode {
 		floor: since, detected: m.Now, resumed: e.resumed, toldUntil: e.toldUntil, lookUp: beginningAt(since, e.findings),
 	}
 	next.Since = since.UTC()
+	next.Strand, next.Joined = e.Strand, e.Joined
 	next.figures.blur = e.figures.blur
 	// The record that was stored before a restart has had this harm, and people have heard of that.
 	next.isNews = since.After(e.toldUntil.Add(-failures.LastingChange - e.figures.blur))
@@ -162,10 +198,6 @@ func (m *maker) successor(in *Incident, e *episode, since time.Time) *episode {
 
 // spread gives some endpoints of an episode to another, which has begun with them or is new.
 func (m *maker) spread(in *Incident, e *episode, s spread) {
-	moved := limits{}
-	for _, at := range s.endpoints {
-		moved[at] = e.limitAt(at)
-	}
 	i := slices.IndexFunc(in.episodes, func(o *episode) bool {
 		return o != e && o.sharesFinding(e) && o.Since.Sub(s.since).Abs() <= e.figures.blur
 	})
@@ -173,10 +205,18 @@ func (m *maker) spread(in *Incident, e *episode, s spread) {
 		i = len(in.episodes)
 		m.successor(in, e, s.since)
 	}
-	next := in.episodes[i]
+	m.move(in, e, in.episodes[i], s.endpoints)
+}
+
+// move gives some endpoints of an episode to another that has its findings.
+func (m *maker) move(in *Incident, e, next *episode, endpoints []api.IncidentEndpoint) {
+	moved := limits{}
+	for _, at := range endpoints {
+		moved[at] = e.limitAt(at)
+	}
 	next.endpoints = next.endpoints.with(moved)
 	next.isShared, e.isShared = true, true
-	isMoved := func(at api.IncidentEndpoint, _ float64) bool { return slices.Contains(s.endpoints, at) }
+	isMoved := func(at api.IncidentEndpoint, _ float64) bool { return slices.Contains(endpoints, at) }
 	e.endpoints = maps.Clone(e.endpoints)
 	maps.DeleteFunc(e.endpoints, isMoved)
 	for _, at := range e.figures.Endpoints { // It may have had the others only from the counts.

@@ -1,6 +1,7 @@
 package episodes
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -63,7 +64,7 @@ func Resume(stored []*history.Stored, now time.Time, resume func(c harm.Cause, h
 
 // episodeFrom returns the episode of a record that was written at some time.
 func (s *State) episodeFrom(r history.Record, written time.Time) *episode {
-	r.Parts = nil
+	r.Parts, r.UsualParts = nil, nil
 	if r.CriticalBecause != "" { // That sentence is of the incident, which adds it again.
 		r.CriticalBecause = ""
 		r.Summarize()
@@ -80,7 +81,7 @@ func (s *State) episodeFrom(r history.Record, written time.Time) *episode {
 	for _, v := range r.WorstHit {
 		h.Consumers[v.Digest] = float64(v.Requests)
 	}
-	e := &episode{Record: r, worst: r, id: s.nextID(), past: h, harm: h, blamed: r.Backends, endpoints: limits{}}
+	e := &episode{Record: r, worst: r, id: s.nextID(), past: h, harm: h, blamed: r.Backends, told: r.Backends, endpoints: limits{}}
 	e.former = []moment{{written, r}}
 	e.exposures = r.Exposures
 	e.floor, e.reached = r.Since, r.Until
@@ -144,11 +145,9 @@ func (m *maker) adoptKey(in *Incident) {
 }
 
 func (m *maker) agreeOnEpisodes(in *Incident, r *history.Record) {
-	in.Declared = r.Declared
+	in.Declared, in.UsualParts = r.Declared, r.UsualParts
 	for _, e := range in.episodes {
-		if r.Declared != nil && e.Since.Before(r.Declared.At) {
-			e.Declared = r.Declared
-		}
+		e.Declared = cmp.Or(r.DeclarationOf(&e.Record), e.Declared)
 	}
 	if !r.Until.IsZero() {
 		return

@@ -12,6 +12,7 @@ import (
 // MakeCard returns what all views show of a record with its episodes. It names no consumer.
 func (r *Record) MakeCard() api.IncidentCard {
 	card := api.IncidentCard{State: r.state(), Worst: r.Severity, Start: r.Start(), Cause: r.Cause, Harm: r.makeHarm()}
+	card.Paused, card.Returned = r.paused().Seconds(), r.lastReturn()
 	card.Programs = r.programCheck()
 	card.Times = api.CertaintyOf(r.OfTraffic(), false)
 	if where := strings.TrimPrefix(r.Wording.Where, ", "); where != "" {

@@ -205,6 +205,7 @@ func (h *History) write(ctx context.Context, now time.Time, entries []entry) (sk
 			continue
 		}
 		e.Parts = nil
+		e.UsualParts = nil
 		e.SilentGroups = nil
 		e.Scopes = nil
 		e.AtEndpoints = nil

@@ -47,6 +47,11 @@ type Record struct {
 	// Parts has its episodes, if there are several. Announced is set only in those.
 	Parts     []Record  `json:"parts,omitempty"`
 	Announced time.Time `json:"announced,omitzero"`
+	// Strand and Joined are set in the parts of an incident with several causes that began together; see strands.go.
+	Strand string    `json:"strand,omitempty"`
+	Joined time.Time `json:"joined,omitzero"`
+	// UsualParts has the declarations that are about single episodes.
+	UsualParts []UsualPart `json:"usual_parts,omitempty"`
 	// SilentGroups has a record for each group, if it is about silent gateways. Only those have Gateways.
 	SilentGroups []Record          `json:"silent_groups,omitempty"`
 	Gateways     []binnacle.NodeID `json:"gateways,omitempty"`
@@ -61,22 +66,6 @@ type Record struct {
 
 	// Selector finds its requests at any endpoint. It is zero if a user agent cannot be its cause.
 	Selector api.RequestQuery `json:"-"`
-}
-
-// A Pause lasts from a recovery until the cause returns.
-type Pause struct {
-	Since time.Time `json:"since"`
-	Until time.Time `json:"until"`
-}
-
-// NotePause adds the time before a return.
-func (r *Record) NotePause(p Pause) {
-	// A cause can flap all day. Further pauses count for its share and its time.
-	const maxPauses = 100
-
-	if len(r.Pauses) < maxPauses {
-		r.Pauses = append(slices.Clip(r.Pauses), p)
-	}
 }
 
 // RefusedSince returns the time from which the silence of a group is no outage, because the manager refuses its
@@ -136,6 +125,9 @@ func (r *Record) takeOver(old *Record) {
 		r.Severity = old.Severity
 	}
 	r.Declared = cmp.Or(old.Declared, r.Declared)
+	if len(old.UsualParts) > len(r.UsualParts) {
+		r.UsualParts = old.UsualParts
+	}
 	r.Objectives = harm.Union(old.Objectives, r.Objectives)
 	r.Returns = max(r.Returns, old.Returns)
 	r.AllClear = timerange.Later(r.AllClear, old.AllClear)

@@ -46,7 +46,7 @@ func Combine(parts []Record) Record {
 		if p.Severity == all[0].Severity { // a lesser episode does not undo the recovery of the worst
 			r.Ending = cmp.Or(r.Ending, p.Ending)
 		}
-		if p.Until.IsZero() { // a silence must fit all that lasts
+		if p.Until.IsZero() || p.Strand != all[0].Strand { // a silence must fit all that lasts
 			r.Backends = confinedTo(r.Backends, p.Backends)
 			r.BackendNames = confinedTo(r.BackendNames, p.BackendNames)
 			if p.BackendAddress != r.BackendAddress {
@@ -59,6 +59,7 @@ func Combine(parts []Record) Record {
 		r.EndpointCount = max(r.EndpointCount, p.EndpointCount, len(endpoints))
 	}
 	r.Announced, r.Scopes, r.AtEndpoints, r.Selections = time.Time{}, nil, nil, nil
+	r.Strand, r.Joined, r.Declared = "", time.Time{}, nil
 	r.SetExposures(nil)
 	return r
 }
@@ -139,6 +140,10 @@ func (r *Record) SetEpisodes() {
 			Backends: p.Backends, BackendAddress: p.BackendAddress, Endpoints: p.Endpoints, EndpointCount: p.EndpointCount, Counts: p.CountsByKind(),
 			BackendDeploy: p.BackendDeploy,
 			Certainty:     api.CertaintyOf(p.Estimated, p.AtLeast),
+			Joined:        p.Joined, Key: p.Strand, Returns: p.Returns, Paused: p.paused().Seconds(),
+		}
+		if !p.Joined.IsZero() {
+			e.Relapsed = p.Relapsed
 		}
 		if e.Counts[api.HarmSlow] == e.Counts.Total() && e.Counts.Total() > 0 {
 			e.Certainty = cmp.Or(e.Certainty, r.Counts.CertaintyOf(api.HarmSlow))

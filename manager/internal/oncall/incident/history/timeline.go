@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -14,8 +13,6 @@ import (
 	"github.com/binnacle-project/binnacle/internal/report/brief"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
-	"github.com/binnacle-project/binnacle/manager/httpkit"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
 )
 
@@ -103,38 +100,6 @@ func (a *archive) Timeline(ctx context.Context, id string, entries ...api.Timeli
 		return nil, err
 	}
 	return extend(timeline, entries...)
-}
-
-// DeclareUsual stores that the level of an incident is usual. Each manager then ends it. Missing traffic can also be
-// declared after its end, which takes it out of the time in outage.
-func (h *History) DeclareUsual(ctx context.Context, id string, e api.TimelineEntry) error {
-	h.writing.Lock()
-	defer h.writing.Unlock()
-	s := h.Get(id)
-	isOutage := func(p Record) bool {
-		return slices.ContainsFunc(p.Causes, func(c harm.Cause) bool { return c.Symptom.Class == harm.Failed && c.Share > harm.Majority })
-	}
-	isMissing := func(p Record) bool { return p.Kind == api.IncidentNoTraffic }
-	switch {
-	case s == nil || !s.IsWritten():
-		return fmt.Errorf("incident %s: %w", id, state.ErrNotFound)
-	case !s.Until.IsZero() && (s.IsUnreported() || !slices.ContainsFunc(s.AllParts(), isMissing)):
-		return httpkit.Fail(http.StatusConflict, "incident %s has ended, so it has no level to declare usual", id)
-	case !s.OfTraffic() || s.Kind == api.IncidentBurn:
-		return httpkit.Fail(http.StatusConflict, "incident %s does not compare traffic with what is usual; silence it instead", id)
-	case slices.ContainsFunc(s.AllParts(), isOutage):
-		return httpkit.Fail(http.StatusConflict, "most requests of incident %s fail, which is never usual; silence it instead", id)
-	}
-	timeline, err := h.Timeline(ctx, id, e)
-	if err != nil {
-		return err
-	}
-	declared := *s
-	declared.Declared = &api.IncidentDeclaration{By: e.Actor, At: e.Time}
-	if s.Until.IsZero() {
-		declared.UsualSince = e.Time
-	}
-	return h.put(ctx, declared, timelinesPrefix, timeline)
 }
 
 // Append adds an entry to the timeline of an incident. Its time defaults to now. Only the leader can do
