@@ -73,6 +73,7 @@ func (a *account) checkAll() {
 		a.checkIncident(&a.incidents[i])
 	}
 	a.checkCounts()
+	a.checkNoFailureIsUntold()
 	for i, h := range a.harms {
 		a.checkIsTold(h)
 		for _, later := range a.harms[i+1:] {
@@ -151,7 +152,7 @@ func (a *account) checkIncident(in *api.Incident) {
 	}
 	for kind, n := range in.Counts {
 		most := len(only(a.visits, func(v visit) bool { return v.result() == kind && covers(in, v, a.blur()) }))
-		if int(n) > most {
+		if int(n) > most && !(in.Estimated && kind == api.HarmRejected && a.hasLostRoute()) {
 			a.fail("incident %s counts %d requests as %s; its bounds have %d", in.ID, n, kind, most)
 		}
 	}
@@ -183,7 +184,8 @@ func (a *account) checkEpisode(in *api.Incident, e api.IncidentEpisode) {
 	for _, margin := range []time.Duration{-a.blur(), -a.blur() / 2, 0, a.blur() / 2} {
 		var harmed, all float64
 		for _, v := range a.visits {
-			isLeftOut := claims[0].isOfAdmitted && v.call == noCall
+			isOnOtherReplica := strings.Contains(e.Brief.Headline, "only on") && !a.isOnFaultyReplica(v)
+			isLeftOut := (claims[0].isOfAdmitted && v.call == noCall) || isOnOtherReplica
 			if isNamed(v.to) && !isLeftOut && v.at.After(e.Since.Add(-margin)) && v.at.Before(e.Until.Add(margin)) {
 				all++
 				if isOwn(v) {
@@ -227,8 +229,34 @@ func (a *account) checkCounts() {
 				least -= min(len(due), doubtful+a.unnoticed(h))
 			}
 		}
+		if kind == api.HarmRejected && a.hasLostRoute() { // Its requests have no endpoint, so they are estimated.
+			least, most = least/2, 2*most
+		}
 		if got := int(counted[kind]); got < least || got > most {
 			a.fail("the incidents of %q count %d requests as %s; want %d to %d", a.group, got, kind, least, most)
+		}
+	}
+}
+
+// checkNoFailureIsUntold wants each failed request of a fault in some incident, if the fault has had enough for one.
+func (a *account) checkNoFailureIsUntold() {
+	// The manual asks for twelve. A restart begins anew, and the ends of a partial fault could be chance.
+	const enough, doubtful = 12, 4
+
+	for _, h := range a.harms {
+		failed := only(h.visits, func(v visit) bool { return v.result() == api.HarmFailed })
+		untold := only(failed, func(v visit) bool {
+			return !slices.ContainsFunc(a.incidents, func(in api.Incident) bool { return covers(&in, v, a.blur()) })
+		})
+		needed, allowed := enough, 0
+		if a.restart != 0 {
+			needed *= 2
+		}
+		if h.looksUsualAtFirst() {
+			allowed = doubtful
+		}
+		if len(failed) >= needed && len(untold) > allowed {
+			a.fail("%d of the %d failed requests of %q in %v are in no incident", len(untold), len(failed), a.group, h.period)
 		}
 	}
 }
@@ -249,8 +277,13 @@ func (a *account) isSilenced(e *endpoint, at time.Time) bool {
 	return e == a.scene.silenced && !at.After(a.begin.Add(a.scene.silenceEnd()))
 }
 
+var goesOn = regexp.MustCompile(`(Still|Silenced): .*`)
+
 // names reports whether a line names an endpoint of a harm. Its note can name the backend of several instead.
 func (l line) names(h harm) bool {
+	if l.isAllClear() { // It is none for what it says to go on.
+		l.text, l.note = goesOn.ReplaceAllString(l.text, ""), goesOn.ReplaceAllString(l.note, "")
+	}
 	ofBackend := regexp.MustCompile(`endpoints [a-z ]+ at backends? ` + string(h.visits[0].to.backend))
 	return slices.ContainsFunc(h.visits, func(v visit) bool { return l.has(v.to.String()) }) || ofBackend.MatchString(l.note)
 }
@@ -299,7 +332,7 @@ func (a *account) checkPair(first, second harm) {
 		return
 	}
 	f, g := first.visits[0].fault, second.visits[0].fault
-	isSamePlace := f.backend == g.backend && f.only == g.only
+	isSamePlace := f.backend == g.backend && f.only == g.only && f.replica == g.replica
 	isOtherCause := f.responses[0] != g.responses[0]
 	isApart := second.since.Sub(first.until) > 2*max(a.slackOf(first), a.slackOf(second))
 	isBridged := len(a.harms) > 2
@@ -349,7 +382,15 @@ func (a *account) checkLine(l line) {
 	slices.Sort(claimed)
 	agrees := slices.ContainsFunc(a.incidents, func(in api.Incident) bool {
 		isLonger := in.Since.Before(l.at) && in.Until.After(l.at)
-		return isLonger || slices.EqualFunc(claimed, slices.Sorted(maps.Values(in.Counts)), func(a int, b uint64) bool { return a == int(b) })
+		unsilenced := api.HarmCounts{}
+		for _, e := range in.Episodes {
+			if e.Joined.IsZero() || a.scene.silenced == nil || !lists(&api.Incident{Endpoints: e.Endpoints}, a.scene.silenced) {
+				unsilenced = unsilenced.Plus(e.Counts)
+			}
+		}
+		return isLonger || slices.ContainsFunc([]api.HarmCounts{in.Counts, unsilenced}, func(counts api.HarmCounts) bool {
+			return slices.EqualFunc(claimed, slices.Sorted(maps.Values(counts)), func(a int, b uint64) bool { return a == int(b) })
+		})
 	})
 	if !agrees {
 		a.untrue(l, "has the counts of no incident in the list")

@@ -22,6 +22,11 @@ func TestSeveralFaults(t *testing.T) {
 	playTeams(t, uint64(len(scenes)), uint64(testkit.Bulk(len(scenes), len(scenes)/2)))
 }
 
+// TestRelatedFaults plays the first seeds that draw those.
+func TestRelatedFaults(t *testing.T) {
+	playTeams(t, runOfRelatedFaults*uint64(len(scenes)), uint64(testkit.Bulk(len(scenes), len(relatedKinds))))
+}
+
 // One of two replicas reports the denials at two endpoints first, after a few usual ones.
 func TestTheFirstReplicaToReportIsNotBlamed(t *testing.T) {
 	setup := teamSetup{replicas: 2, period: 30 * sec, rate: 10, warmUp: 490 * sec}

@@ -30,8 +30,13 @@ func playTeams(t *testing.T, first, count uint64) {
 	var told repeats
 	t.Cleanup(func() { told.check(t) })
 	for seed := first; seed < first+count; seed++ {
-		if hasSeveralFaults(seed) {
+		switch runOf(seed) {
+		case runOfSeveralFaults:
 			t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { playSeveral(t, seed) })
+			continue
+		case runOfRelatedFaults:
+			setup, s := drawRelated(seed)
+			t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { playRelated(t, seed, setup, s) })
 			continue
 		}
 		setup, s := drawTeam(seed)
@@ -41,6 +46,7 @@ func playTeams(t *testing.T, first, count uint64) {
 			readChat(t, seed, setup, s, func(r *reading) {
 				r.checkAll()
 				r.checkReport()
+				r.accountOf(severalFaults{}, "").checkNoFailureIsUntold()
 				told.count(r)
 			})
 		})
@@ -320,8 +326,17 @@ func (r *reading) checkTimes(l line, harms []harm) {
 		return
 	}
 	length, err := time.ParseDuration(lasted[1])
-	if whole := last.until.Sub(first.since); err != nil || (length-whole).Abs() > 2*slack {
-		r.untrue(l, "has another length than %v", whole)
+	var inHarm, doubt time.Duration
+	for _, h := range harms {
+		if !h.since.Before(first.since) {
+			inHarm, doubt = inHarm+h.until.Sub(h.since), doubt+2*slack
+		}
+	}
+	if last.topic != ofRequests {
+		inHarm, doubt = last.until.Sub(first.since), 2*slack
+	}
+	if err != nil || (length-inHarm).Abs() > doubt {
+		r.untrue(l, "has another length than %v", inHarm)
 	}
 	if last.topic == ofRequests {
 		r.checkCount(l, period{first.since, last.until}, last)

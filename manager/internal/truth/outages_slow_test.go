@@ -73,6 +73,7 @@ func TestPlannedHarmIsToldApart(t *testing.T) {
 				c.wantAbout(name+": the outage "+when, a.Outage.Seconds, 240)
 				c.wantAbout(name+": its planned part "+when, a.Outage.Planned, want)
 				c.wantAbout(name+": the planned failures "+when, float64(a.PlannedFailed), want)
+				c.want(name+": whether those are an estimate "+when, a.PlannedEstimated, name == "outlasting")
 			}
 			a := c.availabilityOf("planned")
 			c.want("the figures without planned harm "+when, []float64{a.Outage.Unplanned(), *a.GoodUnplanned}, []float64{0, 1})

@@ -19,8 +19,15 @@ type severalFaults struct {
 
 var limited = response{http.StatusTooManyRequests, noCall}
 
-// hasSeveralFaults divides the seeds in runs that each have all scenes with one fault.
-func hasSeveralFaults(seed uint64) bool { return seed/uint64(len(scenes))%2 == 1 }
+// The seeds are divided in runs that each have room for all scenes with one fault. These kinds of runs take turns.
+const (
+	runOfOneFault = iota
+	runOfSeveralFaults
+	runOfRelatedFaults
+	kindsOfRuns
+)
+
+func runOf(seed uint64) int { return int(seed / uint64(len(scenes)) % kindsOfRuns) }
 
 func drawSeveral(seed uint64) (teamSetup, severalFaults) {
 	d := dice{rand.New(rand.NewPCG(seed, 6))}

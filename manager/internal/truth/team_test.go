@@ -32,6 +32,8 @@ type teamSetup struct {
 
 	// hasTwoHosts says that each backend has two, which take its calls in turn.
 	hasTwoHosts bool
+	// isWide says that it has three further backends, each with one endpoint.
+	isWide bool
 	// hasNodes says that a group of nodes serves as many requests again.
 	hasNodes bool
 	// acknowledges says that a person acknowledges each page in the manager, and not only in PagerDuty.
@@ -66,6 +68,11 @@ var (
 	getCart  = &endpoint{http.MethodGet, "/cart", "cart"}
 	postCart = &endpoint{http.MethodPost, "/cart/items", "cart"}
 	checkout = &endpoint{http.MethodPost, "/checkout", "payments"}
+
+	// Only a wide team has these.
+	getSearch = &endpoint{http.MethodGet, "/search", "search"}
+	getOrders = &endpoint{http.MethodGet, "/orders", "orders"}
+	getWallet = &endpoint{http.MethodGet, "/wallet", "wallet"}
 )
 
 // A response is the status that a client gets, and that of the call behind it.
@@ -81,6 +88,7 @@ var (
 	wrongPath   = response{http.StatusInternalServerError, http.StatusNotFound}
 	notFound    = response{http.StatusNotFound, http.StatusNotFound}
 	lockedOut   = response{http.StatusUnauthorized, noCall}
+	noRoute     = response{http.StatusNotFound, noCall}
 )
 
 // A fault gives a share of the requests to a backend's endpoints one of some responses. Its times count from
@@ -95,6 +103,18 @@ type fault struct {
 	host int
 	// took is the duration of its requests, if they are slow.
 	took time.Duration
+	// replica counts from 1 if only that one has it. It then needs no backend. version is set if only that one has it.
+	replica int
+	version string
+}
+
+func (f *fault) isOfGateway() bool { return f.replica != 0 || f.version != "" }
+
+// hits reports whether the fault of a gateway has a request that one of its processes takes.
+func (f *fault) hits(v visit, version string, now time.Duration) bool {
+	isAtEndpoint := f.backend == "" || f.backend == v.to.backend
+	isInProcess := f.replica == v.replica || f.version == version
+	return isAtEndpoint && isInProcess && v.call != noCall && now >= f.from && now < f.until
 }
 
 func newFault(from, until time.Duration, backend binnacle.BackendID, share float64, responses []response) *fault {
@@ -110,6 +130,8 @@ type visit struct {
 	fault *fault
 	// group is empty for the stock gateways.
 	group binnacle.Group
+	// replica is the stock gateway that has taken it, from 1.
+	replica int
 }
 
 func (v visit) took() time.Duration {
@@ -237,6 +259,9 @@ func (w *team) sendRequests() {
 	for rate := w.rate + checkoutRate; time.Now().Before(w.end); {
 		time.Sleep(time.Duration(w.rng.ExpFloat64() / rate * float64(time.Second)))
 		to := pick(w.rng, products, products, getCart, postCart)
+		if w.isWide {
+			to = pick(w.rng, to, to, to, to, getSearch, getSearch, getSearch, getOrders, getOrders, getWallet)
+		}
 		if w.rng.Float64() < checkoutRate/rate {
 			to = checkout
 		}
@@ -262,7 +287,7 @@ func (w *team) send(to *endpoint, g binnacle.Group) {
 	now := time.Since(w.begin)
 	for _, f := range w.faults {
 		isOfOtherHost := f.host != 0 && f.host != w.nextHost(v)
-		if f.backend != to.backend || (f.only != nil && f.only != to) || isOfOtherHost {
+		if f.backend != to.backend || (f.only != nil && f.only != to) || isOfOtherHost || f.isOfGateway() {
 			continue
 		}
 		if w.leaves != 0 && now >= w.leaves {
@@ -289,7 +314,16 @@ func (w *team) serve(v visit) {
 		return
 	}
 	g := w.running[turn%len(w.running)]
+	v.replica = 1 + slices.Index(w.gateways, g)
+	for _, f := range w.faults {
+		if f.hits(v, g.version, time.Since(w.begin)) {
+			v.response, v.fault = f.responses[0], f
+		}
+	}
 	e := entry{Key: tally.Key{Method: v.to.method, Route: v.to.route, Status: v.status}, took: v.took()}
+	if v.response == noRoute {
+		e.Route = "404 Not Found"
+	}
 	g.measure(e)
 	if v.call != noCall {
 		e.Backend, e.Status = w.hostOf(v), v.call
