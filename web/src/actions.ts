@@ -59,7 +59,9 @@ export const installLicense = (license: string): Action => ({ key: "license", ro
 export const addNote = (id: string, text: string): Action => post(`note/${id}`, `${incidentPath(id)}/notes`, { text });
 export const acknowledge = (id: string): Action => post(`acknowledge/${id}`, `${incidentPath(id)}/acknowledgement`, {});
 export const unacknowledge = (id: string): Action => ({ ...post(`acknowledge/${id}`, `${incidentPath(id)}/acknowledgement`), method: "DELETE" });
-export const declareUsual = (id: string): Action => post(`usual/${id}`, `${incidentPath(id)}/usual`);
+/** Without an episode, it is about the whole incident. */
+export const declareUsual = (id: string, episode?: number): Action =>
+  post(`usual/${id}`, `${incidentPath(id)}${episode ? `/episodes/${episode}` : ""}/usual`);
 export const addSilence = (s: SilenceRequest): Action => post("silence", "/v1/silences", s);
 export const editSilence = (id: string, s: SilenceRequest): Action => ({ ...post("silence", `/v1/silences/${esc(id)}`, s), method: "PUT" });
 export const endSilence = (id: string): Action => ({ ...post("silence", `/v1/silences/${esc(id)}`), method: "DELETE" });

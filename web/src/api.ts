@@ -303,9 +303,11 @@ export interface Availability {
   planned_failed: number;
   /** `planned_failed` is the planned part of `failed`. `good_unplanned` is `good` without those requests. */
   good_unplanned: number | null;
-  /** `worst` lists up to 100 outages and planned incidents, and those of `incidents`. The longest unplanned outage comes first, and then what has failed most requests. `more_incidents` counts those that it lacks. */
+  /** `planned_estimated` says that both are approximate, as when a silence has begun or ended during some harm. */
+  planned_estimated?: boolean;
+  /** `worst` lists up to 100 outages, critical and planned incidents, and those of `incidents`. Unplanned critical ones come first, by their time in outage and then by their requests. `more_incidents` counts those that it lacks. */
   worst: HarmfulIncident[] | null;
-  /** `worst` lists up to 100 outages and planned incidents, and those of `incidents`. The longest unplanned outage comes first, and then what has failed most requests. `more_incidents` counts those that it lacks. */
+  /** `worst` lists up to 100 outages, critical and planned incidents, and those of `incidents`. Unplanned critical ones come first, by their time in outage and then by their requests. `more_incidents` counts those that it lacks. */
   more_incidents?: number;
   /** `declared_usual` lists the missing traffic that is no outage, because somebody has declared it usual. */
   declared_usual?: UsualAbsence[];
@@ -1496,14 +1498,23 @@ export type HarmKind = "failed" | "incomplete" | "unanswered" | "rejected" | "cl
 /** HarmfulIncident is what an incident has done to one service within a range. */
 export interface HarmfulIncident {
   id: string;
+  /** `title` names each kind of harm that the figures have. */
   title: string;
   since: string;
+  /** `critical` says that it was, with the marks of its time. It is not set if a mark has lowered all of it. */
+  critical?: boolean;
   /** `outage` is zero unless the incident was one. */
   outage: Outage;
   /** `failed` is its part of the service's failed requests, and `planned_failed` the planned part of that. */
   failed: number;
   /** `failed` is its part of the service's failed requests, and `planned_failed` the planned part of that. */
   planned_failed: number;
+  /** `optional_failed` is the part of `failed` at optional endpoints, and `slow` counts the requests that were served late. */
+  optional_failed?: number;
+  /** `optional_failed` is the part of `failed` at optional endpoints, and `slow` counts the requests that were served late. */
+  slow?: number;
+  /** `planned` says that all its harm was. */
+  planned?: boolean;
   /** `uncounted` counts the requests that it has harmed, and that the share does not take for failed: abandoned, refused and missing ones. */
   uncounted: number;
   /** `estimated` says that the counts are estimates, and `at_least` that they lack the requests of a lost export. */
@@ -1694,6 +1705,10 @@ export interface IncidentCard {
   start?: string;
   /** `times` is the certainty of its start, its end and its duration. Those of the traffic are known only to an export interval. */
   times?: Certainty;
+  /** `paused_seconds` is the time without harm before its returns, and `returned` is the last of those. */
+  paused_seconds?: number;
+  /** `paused_seconds` is the time without harm before its returns, and `returned` is the last of those. */
+  returned?: string;
   /** `cause` is that of the incident, after the nodes or the revision to which it is confined. */
   cause?: string;
   /** `findings` has the further sentences of Summary: about the root cause, other episodes, and what to do. */
@@ -1886,6 +1901,16 @@ export interface IncidentEpisode {
   harm?: HarmCount[];
   /** `announced` is when it was found to be another cause or much wider harm. That ends an acknowledgement, and receivers are told. It is zero for the first episode, and for one that repeats another. */
   announced?: string;
+  /** `joined` is when its cause was found, if the incident has several causes that began together. `key` is then the one that a further cause would have as an incident of its own. It is empty for the first. */
+  joined?: string;
+  /** `joined` is when its cause was found, if the incident has several causes that began together. `key` is then the one that a further cause would have as an incident of its own. It is empty for the first. */
+  key?: string;
+  /** `returns` counts how often it came back, and `paused_seconds` is the time between those. */
+  returns?: number;
+  /** `returns` counts how often it came back, and `paused_seconds` is the time between those. */
+  paused_seconds?: number;
+  /** `relapsed` is when one of several causes was last found again after its own all-clear. */
+  relapsed?: string;
   /** `title` is set for the one episode that an incident with several has its sentence from. */
   title?: string;
   backend_deploy?: number;
@@ -2755,10 +2780,12 @@ export interface ObjectiveTrial {
 /** Outage is the time of a service's critical episodes of failed, abandoned, refused or missing requests, and of its silent gateways. It leaves out pauses, and has overlaps once. Its ends are those of export intervals, so it is approximate. */
 export interface Outage {
   seconds: number;
-  /** `planned_seconds` is the part within a silence or window of at most a day that was saved before the harm began. */
+  /** `planned_seconds` is the part within a silence or window that counts as planned work, and was saved before the harm began. */
   planned_seconds: number;
   /** `silent_seconds` is the part in which no gateway reported, and perhaps only the telemetry was out. */
   silent_seconds: number;
+  /** `optional_seconds` is the part in which only endpoints that were marked optional had harm. */
+  optional_seconds?: number;
 }
 
 /** Overview is one event of GET /v1/activity/stream: all that the overview page shows live, aggregated once for all viewers. */
@@ -3714,7 +3741,7 @@ export interface ServicePart {
 }
 
 /** ServiceState says in a word how a service is doing. */
-export type ServiceState = "incident" | "troubled" | "bad_deploy" | "silent" | "unknown" | "failures" | "recovering" | "refusals" | "healthy" | "idle";
+export type ServiceState = "incident" | "troubled" | "bad_deploy" | "silent" | "unknown" | "failures" | "recovering" | "refusals" | "healthy" | "idle" | "waiting";
 
 /** Session is a browser that is logged in. */
 export interface Session {
@@ -3793,6 +3820,8 @@ export interface Silence {
   repeat?: SilenceRepeat;
   /** `repeat` limits it to some windows between its start and its end. `window` is the present one, or else the next. */
   window?: SilenceWindow;
+  /** `planned` says that it counts as planned work, so reports give the harm that begins within it apart. That holds for windows, for a silence of at most a day, and for one that was declared so. */
+  planned?: boolean;
   /** `warnings` name the matchers that can match nothing at present. */
   warnings?: string[];
   /** `preview` is set only in the answer to its creation or its edit. */
@@ -3801,7 +3830,7 @@ export interface Silence {
   edited_by?: string;
   /** `edited_by` and `edited_at` are those of the last edit. */
   edited_at?: string;
-  /** `version` changes with its matchers, its times and its reason. Send it as If-Match. */
+  /** `version` changes with its matchers, its times, its reason and `planned`. Send it as If-Match. */
   version?: string;
 }
 
@@ -3854,6 +3883,8 @@ export interface SilenceRequest {
   reason?: string;
   /** `repeat` limits it to weekly windows. It then needs no end, and lasts for a year. */
   repeat?: SilenceRepeat;
+  /** `planned` declares a silence of up to seven days as planned work. That excuses no harm that has already begun. */
+  planned?: boolean;
 }
 
 /** SilenceState says whether a silence is in effect. */

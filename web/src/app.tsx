@@ -19,7 +19,6 @@ import { GroupPage } from "./pages/group";
 import { IncidentPage } from "./pages/incident";
 import { IncidentsPage } from "./pages/incidents";
 import { LaterPage } from "./pages/later";
-import { NodePage } from "./pages/node";
 import { NodesPage } from "./pages/nodes";
 import { OverviewPage } from "./pages/overview";
 import { RequestsPage } from "./pages/requests";
@@ -116,7 +115,7 @@ function view(store: Store, route: Route) {
     case "nodes":
       return <NodesPage store={store} />;
     case "node":
-      return <NodePage store={store} id={route.id} key={route.id} />;
+      return <LaterPage store={store} view="NodePage" id={route.id} key={`node/${route.id}`} />;
     case "senders":
       return <SendersPage store={store} />;
     case "config":

@@ -36,7 +36,11 @@ export function outageTime(seconds = 0): string {
 export function outageText(o: Outage | undefined): string {
   const part = (seconds: number | undefined, words: string): string[] =>
     seconds ? [seconds === o?.seconds ? words : `${outageTime(seconds)} ${words}`] : [];
-  const parts = [...part(o?.planned_seconds, "planned"), ...part(o?.silent_seconds, "perhaps only telemetry")];
+  const parts = [
+    ...part(o?.planned_seconds, "planned"),
+    ...part(o?.silent_seconds, "perhaps only telemetry"),
+    ...part(o?.optional_seconds, "at optional endpoints"),
+  ];
   return about(Boolean(o?.seconds)) + outageTime(o?.seconds) + (parts.length > 0 ? ` (${parts.join(", ")})` : "");
 }
 

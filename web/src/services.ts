@@ -20,6 +20,7 @@ const STATE_WORDS: Record<ServiceState, string> = {
   refusals: "many 4xx",
   healthy: "healthy",
   idle: "no requests",
+  waiting: "waiting for counts",
 };
 
 export function stateWords({ state, severity }: ServiceHeadline): string {
@@ -50,6 +51,8 @@ function healthOf(services: readonly ServiceHeadline[]): string {
   if (recovering.length > 0) return `${subjectOf(recovering, services)} ${agree(recovering, "is", "are")} recovering`;
   const [first] = services;
   if (!first) return "";
+  const waiting = services.filter((s) => s.state === "waiting");
+  if (waiting.length > 0) return `Waiting for the first counts of ${subjectOf(waiting, services)}`;
   if (services.every((s) => s.state === "idle")) return "No requests arrive";
   const state = services.every((s) => s.state === "healthy") ? "healthy" : "up";
   if (services.length === 1) return `${first.name} is ${state}`;
@@ -76,7 +79,7 @@ export function verdictOf(services: readonly ServiceHeadline[], others: number, 
   }
   if (!health) return "";
   if (services.some((s) => s.state === "failures")) return `${health}, but no incident is open.`;
-  const isCalm = isSure && !services.some((s) => s.state === "recovering");
+  const isCalm = isSure && !services.some((s) => s.state === "recovering" || s.state === "waiting");
   return isCalm ? `${health}. Nothing needs attention.` : `${health}.`;
 }
 

@@ -20,11 +20,13 @@ export interface Draft {
   from: string;
   until: string;
   zone: string;
+  /** It declares a silence of over a day as planned work. */
+  planned: boolean;
 }
 
 export function newDraft(matchers: readonly string[], zone: string): Draft {
   const window = { weekdays: [], from: "02:00", until: "04:00", zone };
-  return { matchers: matchers.join("\n"), reason: "", start: "", duration: "2h", repeats: false, ...window };
+  return { matchers: matchers.join("\n"), reason: "", start: "", duration: "2h", repeats: false, planned: false, ...window };
 }
 
 /** The draft of a stored silence. Nothing in it depends on the clock. */
@@ -53,7 +55,16 @@ export function requestOf(d: Draft, now: number): Whole {
   const repeat = repeatOf(d);
   if (repeat) return { ...request, repeat };
   const start = d.start.trim() === "" ? {} : { starts_at: new Date(startOf(d, now)).toISOString() };
-  return { ...request, ...start, duration: d.duration.trim() };
+  return { ...request, ...start, duration: d.duration.trim(), ...(d.planned && { planned: true }) };
+}
+
+const DAY_MS = 86_400_000;
+const LONGEST_DECLARED_MS = 7 * DAY_MS;
+
+/** Says whether a silence of some length counts as planned work, by the manager's rule. */
+export function planningOf(ms: number): "always" | "if declared" | "never" {
+  if (ms <= DAY_MS) return "always";
+  return ms <= LONGEST_DECLARED_MS ? "if declared" : "never";
 }
 
 /** The end of a silence whose duration is left empty. One that is postponed keeps its length. */
@@ -73,6 +84,7 @@ export function changeOf(old: Silence, stored: Draft, d: Draft, now: number): Si
   if (d.repeats && !stored.repeats) change.ends_at = new Date(now + YEAR_MS).toISOString();
   if (!d.repeats && d.start !== stored.start) change.starts_at = new Date(startOf(d, now)).toISOString();
   if (whole.duration) change.duration = whole.duration;
+  if (whole.planned) change.planned = true;
   const end = keptEnd(old, d, now);
   if (change.starts_at && !whole.duration && end > Date.parse(old.ends_at))
     change.ends_at = new Date(end).toISOString();

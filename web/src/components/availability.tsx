@@ -67,6 +67,8 @@ function notesOf(a: Availability, now: number): string[] {
     notes.push(
       `For about ${outageTime(silent)} of the outage no gateway reported, so perhaps only the telemetry was out.`,
     );
+  const optional = a.outage?.optional_seconds;
+  if (optional) notes.push(`For about ${outageTime(optional)} of the outage only optional endpoints had harm.`);
   if (a.unreported_seconds > 0) notes.push("Requests that reached no gateway in the unreported time are in no count.");
   if (a.incomplete_since) notes.push(`The counts from ${when(parseTime(a.incomplete_since) ?? 0, now)} on have gaps.`);
   if (a.gaps?.some((gap) => gap.cause === "stopped")) {
@@ -119,6 +121,7 @@ function columnsOf(list: readonly Availability[], peaks: readonly TrafficPeak[],
       ...shareColumn("rest", "Good without planned", (a) => [
         a.requests - a.planned_failed,
         a.failed - a.planned_failed,
+        Boolean(a.planned_estimated),
       ]),
       hidden,
     },
@@ -170,7 +173,7 @@ function WorstIncidents({ list }: { list: readonly Availability[] }) {
     (a.worst ?? []).map((incident): Row => ({ ...incident, of: a, service: a.service })),
   );
   const outageOf = (r: Row): string =>
-    r.outage.seconds > 0 ? outageText(r.outage) : r.planned_failed > 0 ? "0 (planned)" : "0";
+    r.outage.seconds > 0 ? outageText(r.outage) : r.planned || r.planned_failed > 0 ? "0 (planned)" : "0";
   const columns: Column<Row>[] = [
     {
       key: "title",
@@ -198,6 +201,7 @@ function WorstIncidents({ list }: { list: readonly Availability[] }) {
     { ...timeColumn("silent", "Outage perhaps only of telemetry", (r) => r.outage.silent_seconds), hidden: true },
     exportOnly("id", "Id", (r) => r.id),
     ...rangeColumns<Row>((r) => r.of),
+    { key: "slow", label: "Slow", figure: (r) => figure(COUNT, r.slow ?? 0), hidden: !rows.some((r) => r.slow) },
   ];
   if (rows.length === 0) return null;
   return (

@@ -24,11 +24,11 @@ export function timeColumn<T>(key: string, label: string, seconds: (row: T) => n
 }
 
 /** The share of good requests. of returns all requests and the bad ones. */
-export function shareColumn<T>(key: string, label: string, of: (row: T) => [number, number]): FigureColumn<T> {
+export function shareColumn<T>(key: string, label: string, of: (row: T) => [number, number, boolean?]): FigureColumn<T> {
   const share = (row: T): Figure => {
-    const [requests, bad] = of(row);
+    const [requests, bad, isEstimate = false] = of(row);
     const unit: Unit = { name: "%", write: () => goodShare(requests, bad) };
-    return figure(unit, Math.floor((1e8 * (requests - bad)) / requests) / 1e6);
+    return figure(unit, Math.floor((1e8 * (requests - bad)) / requests) / 1e6, isEstimate && "about");
   };
   return { key, label, figure: share };
 }

@@ -34,9 +34,17 @@ export const timeOf = ({ since, until }: Incident, now: number): Window => aroun
 /** An incident's times are known to a step of so many seconds. */
 const STEP = 10;
 
+/** The time in harm, which leaves out pauses. */
 export function lasted(i: Incident, now: number): string {
-  const seconds = ((parseTime(i.until) ?? now) - (parseTime(i.since) ?? now)) / 1000;
-  return write(figure(DURATION, i.card?.times ? Math.max(STEP, STEP * Math.round(seconds / STEP)) : seconds, i.card?.times));
+  const { times, paused_seconds: paused = 0 } = i.card ?? {};
+  const seconds = ((parseTime(i.until) ?? now) - (parseTime(i.since) ?? now)) / 1000 - paused;
+  const rounded = times ? Math.max(STEP, STEP * Math.round(seconds / STEP)) : seconds;
+  return write(figure(DURATION, rounded, times)) + (paused ? " in harm" : "");
+}
+
+function Returned({ incident, now }: { incident: Incident; now: number }) {
+  const at = parseTime(incident.card?.returned);
+  return at ? <small data-testid="returned">returned <Time at={at} now={now} /></small> : null;
 }
 
 /** What stands before the title. */
@@ -61,7 +69,7 @@ export function IncidentList({ store, incidents, cards }: { store: Store; incide
           <a href={incidentHref(i)} class={i.until ? undefined : `lasts lasts-${TONES[i.severity]}`} data-testid="incident">
             <span><span class="ended">{i.card && ENDINGS[i.card.state]}</span><strong>{headlineOf(i)}</strong>{!cards && <small><Phrases phrases={plainLine(i, "Cause")} now={now} /></small>}{i.card?.earlier && <small>{i.card.earlier}</small>}</span>
             <Status incident={i} now={now} />
-            <span>{lasted(i, now)}<small>{i.until ? "from" : "since"} <Time at={startOf(i)} now={now} /></small></span>
+            <span>{lasted(i, now)}<small>{i.until ? "from" : "since"} <Time at={startOf(i)} now={now} /></small><Returned incident={i} now={now} /></span>
             <span>{i.card?.harm?.who}{!cards && <small data-testid="affected">{i.card?.harm?.requests}</small>}</span>
             {cards && <BriefLines incident={i} now={now} />}
           </a>

@@ -21,6 +21,7 @@ import {
   isStoredAs,
   keptEnd,
   newDraft,
+  planningOf,
   requestOf,
   startOf,
   WEEKDAYS,
@@ -57,8 +58,10 @@ export function SilenceForm({ store, subject, presets = [], edited, progress, on
   );
   const form = useForm(store, "silence", edited ? storedOf(edited.latest) : opened, { opened });
   const now = managerNow(store.state, useNow());
-  const { value: draft, seen } = form;
+  const { seen } = form;
   const old = edited?.latest;
+  const planning = planningFor(form.value, old, now);
+  const draft = { ...form.value, planned: form.value.planned && planning === "if declared" };
   const request = requestOf(draft, now);
   const action = old ? editSilence(old.id, changeOf(old, seen.values, draft, now)) : addSilence(request);
   const isResult = (s: Silence): boolean =>
@@ -76,10 +79,30 @@ export function SilenceForm({ store, subject, presets = [], edited, progress, on
       <Matchers store={store} of={form.field("matchers")} presets={presets} />
       <Checkbox of={form.field("repeats")} label="Repeat each week, for a year" />
       {draft.repeats ? <Windows {...form} /> : <Period of={form} old={old?.repeat ? undefined : old} now={now} />}
+      {planning === "if declared" && <Checkbox of={form.field("planned")} label="Count it as planned work" />}
+      <p class="aside" data-testid="silence-planned">
+        {planning === "always" || draft.planned ? PLANNED : UNPLANNED}
+      </p>
       <Input of={form.field("reason")} label="Reason" />
       <Preview request={request} />
     </Dialog>
   );
+}
+
+const PLANNED = "It counts as planned work: the availability gives harm apart that begins from now on within it.";
+const UNPLANNED = "It does not count as planned work: harm within it is an unplanned outage.";
+
+/** An incident that has begun is no planned work. A declaration stays through an edit, while it is short enough. */
+function planningFor(d: Draft, old: Silence | undefined, now: number): ReturnType<typeof planningOf> {
+  if (valueIn(d.matchers, "incident_id")) return "never";
+  if (d.repeats) return "always";
+  const start = startOf(d, now);
+  const seconds = parseDuration(d.duration.trim());
+  const end = seconds === undefined && old ? keptEnd(old, d, now) : start + 1000 * (seconds ?? 0);
+  const hasBegun = old !== undefined && old.state !== "pending";
+  const planning = planningOf(end - (hasBegun ? Date.parse(old.starts_at) : start));
+  const wasDeclared = old?.planned && planningOf(Date.parse(old.ends_at) - Date.parse(old.starts_at)) === "if declared";
+  return planning === "if declared" && wasDeclared ? "always" : planning;
 }
 
 const checkMatchers = (text: string) =>

@@ -63,6 +63,8 @@ const hasEnded = ({ id }: Silence) =>
 const startOf = (s: Silence): string => s.window?.from ?? s.starts_at;
 const endOf = (s: Silence): string => s.window?.until ?? s.ends_at;
 
+const plannedOf = (s: Silence): string => (s.planned ? "yes" : "no");
+
 export function Silences({ store, now }: { store: Store; now: number }) {
   const got = useData(store, scoped(silencesPath, useScope(store)));
   // The dialog stands outside the table, so that it outlasts the buttons of a silence that ends.
@@ -98,6 +100,7 @@ export function Silences({ store, now }: { store: Store; now: number }) {
     { key: "status", label: "State", sort: (s) => s.state, cell: (s) => s.state },
     { key: "start", label: "Start", sort: startOf, cell: (s) => <Time at={parseTime(startOf(s))} now={now} /> },
     { key: "end", label: "End", sort: endOf, cell: (s) => <Time at={parseTime(endOf(s))} now={now} /> },
+    { key: "planned", label: "Planned work", sort: plannedOf, cell: plannedOf },
     { key: "why", label: "Reason", wrap: true, sort: (s) => s.reason, cell: (s) => s.reason },
     { key: "author", label: "Author", sort: (s) => s.author, cell: (s) => <Author silence={s} now={now} /> },
     { key: "act", label: "", title: "Action", sort: () => null, cell: end },

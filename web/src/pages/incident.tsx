@@ -81,6 +81,7 @@ function Report({ store, incident, now }: { store: Store; incident: IncidentDeta
           {i.usual_since && <Fact name="Usual since"><Time at={parseTime(i.usual_since)} now={now} exact /></Fact>}
           {i.declared && <Fact name="Declared usual by" testid="declared"><bdi>{i.declared.by}</bdi></Fact>}
           {i.returns && <Fact name="Reopened">{plural(i.returns, "time")}</Fact>}
+          {card?.returned && <Fact name="Last return">{about}<Time at={parseTime(card.returned)} now={now} exact /></Fact>}
           {i.objectives?.map((o) => <Fact key={objectiveHref(o)} name="Burned the budget of"><a href={objectiveHref(o)}>{o.name}</a></Fact>)}
         </Facts>
         <ProgramLink store={store} incident={i} now={now} />
@@ -90,7 +91,13 @@ function Report({ store, incident, now }: { store: Store; incident: IncidentDeta
       {traffic.body && <ClusterMap store={store} answer={traffic.body} incident={i} time={time} />}
       {i.origins && <Origins origins={i.origins} time={time} followsDeploy={deploy !== undefined && deploy.result !== "pass"} />}
       {i.episodes && i.episodes.length > 1 && (
-        <Part title="Problems" timed>{i.episodes.map((e) => <Episode key={e.since + e.cause} store={store} e={e} about={about} now={now} />)}</Part>
+        <Part title="Problems" timed>
+          {i.episodes.map((e, n) => (
+            <Episode key={e.since + e.cause} store={store} e={e} about={about} now={now}>
+              {!e.until && hasSeveralCauses(i) && <DeclareOne store={store} i={i} episode={n + 1} />}
+            </Episode>
+          ))}
+        </Part>
       )}
       {i.chart && <IncidentCharts store={store} incident={incident} got={traffic} />}
       <div class="parts">
@@ -138,13 +145,31 @@ function Part({ title, timed, more, children }: { title: string; timed?: boolean
   );
 }
 
-function Episode({ store, e, about, now }: { store: Store; e: IncidentEpisode; about: string; now: number }) {
+/** Causes that began together are declared usual one by one. */
+const hasSeveralCauses = (i: Incident): boolean => new Set(i.episodes?.filter((e) => !e.until).map((e) => e.key)).size > 1;
+
+function DeclareOne({ store, i, episode }: { store: Store; i: Incident; episode: number }) {
+  if (!mayOperate(store, i)) return null;
+  const effect = "This problem ends, and the others go on. From now on, only traffic that is worse than this opens another.";
+  return <Act store={store} action={declareUsual(i.id ?? "", episode)} label="Declare usual" effect={effect} testid={`usual-${episode}`} />;
+}
+
+interface EpisodeProps {
+  store: Store;
+  e: IncidentEpisode;
+  about: string;
+  now: number;
+  children: ComponentChildren;
+}
+
+function Episode({ store, e, about, now, children }: EpisodeProps) {
   return (
     <li data-testid="episode">
       <span>{about}<Time at={parseTime(e.since)} now={now} exact /></span>
       <span>
         <Phrases phrases={[...(e.summary ?? []), ...(e.change ?? [])]} now={now} />{e.ending && ` ${e.ending}`}{" "}
-        <span class="aside">{e.severity}{e.harm?.map((c) => <span key={c.kind}>, {c.name.toLowerCase()}: <CountLink store={store} count={c} /></span>)}</span>
+        <span class="aside">{e.severity}{e.harm?.map((c) => <span key={c.kind}>, {c.name.toLowerCase()}: <CountLink store={store} count={c} /></span>)}</span>{" "}
+        {children}
       </span>
     </li>
   );
@@ -168,13 +193,15 @@ function Entries({ entries, now }: { entries: readonly TimelineEntry[]; now: num
 /** The groups whose operators may act on an incident. No right names the group "*", so that needs the role. */
 const groupsOf = (i: Incident): string[] => (i.groups ?? [""]).map((g) => g || "*");
 
+const mayOperate = (store: Store, i: Incident): boolean => groupsOf(i).every((g) => may(store.state.me, "operator", "", g));
+
 /** What a person can do about an incident. It stays in view. */
 function Respond({ store, i, now }: { store: Store; i: Incident; now: number }) {
   const me = useStore(store, (s) => s.me);
   const rollout = useData(store, incidentRolloutPath(i, me)).body;
   const id = i.id ?? "";
-  const mayOperate = groupsOf(i).every((g) => may(me, "operator", "", g));
-  const acts = (!i.until || mayReturn(i, now)) && mayOperate;
+  const operates = mayOperate(store, i);
+  const acts = (!i.until || mayReturn(i, now)) && operates;
   const wasMissing = Boolean(i.counts?.missing) && !i.declared;
   const lacking = Object.keys(i.counts ?? {}).join() === "incomplete" ? i.backends?.[0] : undefined;
   // What an incident was about can be silenced also when it is over.
@@ -183,15 +210,15 @@ function Respond({ store, i, now }: { store: Store; i: Incident; now: number }) 
     <div class="respond">
       <div class="row">
         {acts && <Act store={store} action={acknowledgement(i)} label={i.acknowledged ? "Unacknowledge" : "Acknowledge"} primary={!i.acknowledged} testid="acknowledge" />}
-        {mayOperate && presets.length > 0 && <SilenceButton store={store} subject={`incident ${id}`} presets={presets} />}
-        {mayOperate && i.endpoints && (
+        {operates && presets.length > 0 && <SilenceButton store={store} subject={`incident ${id}`} presets={presets} />}
+        {operates && i.endpoints && (
           <MarkButtons store={store} group={i.endpoints[0]?.group} routes={i.endpoints.map((e) => `${e.method} ${e.route}`)} backend={lacking} />
         )}
-        {acts && !i.until && i.episodes && (
+        {acts && !i.until && i.episodes && !hasSeveralCauses(i) && (
           <Act store={store} action={declareUsual(id)} label="Declare usual" title="Declare this level usual?" testid="usual"
             effect="The incident ends. From now on, only traffic that is worse than this opens another." />
         )}
-        {mayOperate && i.until && wasMissing && (
+        {operates && i.until && wasMissing && (
           <Act store={store} action={declareUsual(id)} label="Declare usual" title="Declare this missing traffic usual?" testid="usual"
             effect="It no longer counts as time in outage. The availability lists it apart, with your name." />
         )}

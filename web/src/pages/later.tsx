@@ -11,6 +11,7 @@ export const LOADERS = {
   ClientsPage: async (): Promise<View> => (await import("./clients")).ClientsPage,
   ManagersPage: async (): Promise<View> => (await import("./managers")).ManagersPage,
   GroupEndpointsPage: async (): Promise<View> => (await import("./groupendpoints")).GroupEndpointsPage,
+  NodePage: async (): Promise<View> => (await import("./node")).NodePage,
   TracePage: async (): Promise<View> => (await import("./trace")).TracePage,
   DeployPage: async (): Promise<View> => (await import("./deploy")).DeployPage,
   Drafts: async (): Promise<View> => (await import("./drafts")).Drafts,
