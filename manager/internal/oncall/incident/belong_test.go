@@ -144,3 +144,31 @@ func TestACountSaysThatAnExportIsLost(t *testing.T) {
 		})
 	}
 }
+
+func TestABadFixAfterALostRouteIsCounted(t *testing.T) {
+	for _, age := range []time.Duration{36 * time.Second, 3 * time.Minute, 20 * time.Minute} {
+		simulate(t, age.String(), func(f *fleet) {
+			routes := f.manyRoutes(5, 1.3)
+			f.hold(0, age)
+			routes[0].rate = 0
+			lost := f.route("", 1.3)
+			lost.fail = f.share(1, noRoute)
+			f.run(72 * time.Second)
+
+			var failed uint64
+			lost.rate, routes[0].rate = 0, 1.3
+			routes[0].fail = counting(&failed, status(404))
+			f.run(time.Minute)
+			routes[0].fail = nil
+			f.run(time.Minute)
+			var counted uint64
+			for _, in := range f.history() {
+				counted += in.Counts[api.HarmClientError]
+			}
+			// A count of denials can omit a few of the first or last export.
+			if counted > failed || counted < failed-4 {
+				f.t.Errorf("got %d refused requests in incidents; want %d", counted, failed)
+			}
+		})
+	}
+}

@@ -51,6 +51,8 @@ type group struct {
 	senders   map[binnacle.NodeID]*sender
 	// firstHeard is when this process has had the first of them.
 	firstHeard time.Time
+	// unmatched counts all requests without a route.
+	unmatched float64
 	// weight sums those of the senders, and seconds is the time that the reports since the last tick cover.
 	weight, seconds float64
 	round           round
@@ -259,10 +261,12 @@ func (g *group) count(p *report, r *row) {
 		}
 	}
 	if r.unmatched() {
+		g.unmatched += r.n
 		return
 	}
 	if r.endpoint != nil {
 		r.endpoint.noteResult(p, r)
+		r.endpoint.unmatchedBefore = g.unmatched
 	}
 	f := flow{requests: r.n}
 	switch {

@@ -37,8 +37,9 @@ type profile struct {
 	displaced  harm.Ratio // its recent requests, and the rejections among them that a cause owns
 	flooded    time.Time  // when a consumer last used up a shared limit
 	harmed     time.Time  // when a cause last owned one of its requests
-	// lost is the last silence of an endpoint.
-	lost lostRequests
+	// lost is the last silence of an endpoint, and unmatchedBefore the count of its group at its last request.
+	lost            lostRequests
+	unmatchedBefore float64
 }
 
 // maxTrackers bounds the symptoms that are tested at one subject.

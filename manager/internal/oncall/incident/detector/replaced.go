@@ -111,11 +111,25 @@ type lostRequests struct {
 	hadNoRoute bool
 }
 
-// isFollowedBy reports whether the rejections of a chart, which come at some rate, are those requests again. The next
-// deploy can bring an endpoint back with another mistake.
-func (l lostRequests) isFollowedBy(s *harm.Symptom, c *chart, rate float64) bool {
-	isAsMany := rate >= l.rate/harm.ClearRatio && rate <= maxAttempts*l.rate
-	return (l.hadNoRoute || s.IsClientStatus()) && c.onset.Sub(l.until) <= harm.BlockLength && isAsMany
+// suspectLostRoute notes that an endpoint has no requests while about as many have no route. That can be too short or
+// too early to prove, and still explains what follows.
+func (g *group) suspectLostRoute(p *profile, now time.Time) {
+	f := &p.Volume.fall
+	lost := f.rate * f.dry
+	isReplaced := lost >= pauseEvidence && g.unmatched-p.unmatchedBefore >= lost/2
+	if p.Subject.IsEndpoint() && isReplaced && f.isRecent() && p.lost.until.Before(now) {
+		p.lost = lostRequests{until: now, rate: f.rate}
+	}
+}
+
+// mayBecome reports whether the rejections of a chart can be those requests again. The next deploy can bring an endpoint
+// back with another mistake.
+func (l lostRequests) mayBecome(s *harm.Symptom, c *chart) bool {
+	return (l.hadNoRoute || s.IsClientStatus()) && c.onset.Sub(l.until) <= harm.BlockLength
+}
+
+func (l lostRequests) wereAsManyAs(rate float64) bool {
+	return rate >= l.rate/harm.ClearRatio && rate <= maxAttempts*l.rate
 }
 
 // findUnrecognized begins a silence at those of the falling consumers whose credentials are rejected.

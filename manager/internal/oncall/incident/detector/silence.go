@@ -40,6 +40,7 @@ func (j *judge) findSilences(g *group, now time.Time) {
 	var endpoints, consumers []*profile
 	for _, p := range g.all {
 		f := &p.Volume.fall
+		g.suspectLostRoute(p, now)
 		if f.sum < harm.PartEvidence/2 || f.lost() < leastHarmed || now.Sub(f.onset) < harm.ExportInterval-harm.Tick ||
 			f.added(f.whole) >= f.lost()/replacedParts || !f.isRecent() || p.Volume.Day.Count < minDayRequests || !g.wasCalledAt(p, f.onset) {
 			continue

@@ -41,6 +41,9 @@ func (g *group) harms(p *profile, t *tracker, c *chart, now time.Time) (ofClient
 	if p.isShutOut(t, c) {
 		return certain, true
 	}
+	if p.lost.mayBecome(t.symptom, c) && c.whole.admitted == 0 && c.Harmed < 2*leastHarmed {
+		return 0, false // Their rate is too rough to excuse them.
+	}
 	needed := float64(displacedEvidence)
 	known := c.known >= c.Harmed/2
 	if c.Harmed > 2*c.rate*c.whole.seconds { // strangers have come in any case
@@ -129,7 +132,8 @@ func (p *profile) isShutOut(t *tracker, c *chart) bool {
 		return false
 	}
 	rate := later.requests / max(later.seconds, 1)
-	if p.Subject.Consumer != "" || (p.Subject.IsEndpoint() && c.known >= c.Harmed/2) || p.lost.isFollowedBy(s, c, rate) {
+	wereLost := p.lost.mayBecome(s, c) && p.lost.wereAsManyAs(rate)
+	if p.Subject.Consumer != "" || (p.Subject.IsEndpoint() && c.known >= c.Harmed/2) || wereLost {
 		return true
 	}
 	pace := v.Busy.perSecond()
