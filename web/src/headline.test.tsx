@@ -40,6 +40,11 @@ test("the overview begins with the service, and has the worst endpoint before th
   expect(html).not.toContain("no managed nodes");
 });
 
+test("a service whose first counts have not arrived is waited for", () => {
+  const html = drawnOverview({ ...HEADLINE, services: [service("shop", { group: "", state: "waiting" })] });
+  expect(html).toMatch(/Waiting for the first counts of shop.*waiting for counts/s);
+});
+
 interface Scene {
   services?: ServiceHeadline[];
   attention?: Trouble[];

@@ -124,6 +124,20 @@ describe("during an incident", () => {
     expect(html).not.toContain("<img src=x");
     expect(tag(page("/incidents/7", o, NOW, viewer, data), "usual")).toBe("");
   });
+  test("causes that began together are declared usual one by one", () => {
+    const first = { kind: "slow", severity: "warning", summary: [{ text: "slow" }], since: iso(NOW - 60_000) };
+    const data = { "/v1/incidents/7": { ...incident, episodes: [first, { ...first, cause: "other", key: "incident/slow/backend/b" }] } };
+    const html = page("/incidents/7", o, NOW, admin, data);
+    expect(html).toMatch(/data-testid="usual-1".*data-testid="usual-2"/);
+    expect(tag(html, "usual")).toBe("");
+  });
+  test("one with pauses gives its time in harm, and its last return", () => {
+    const paused = { ...card, paused_seconds: 540, returned: iso(NOW - 60_000) };
+    const returned = { ...incident, since: iso(NOW - 720_000), until: iso(NOW), card: paused };
+    const data = { "/v1/incidents/7": returned, [read("/incidents", admin)[0] ?? ""]: { items: [returned] } };
+    expect(page("/incidents", o, NOW, admin, data)).toMatch(/about 3\smin in harm.*data-testid="returned"/);
+    expect(page("/incidents/7", o, NOW, admin, data)).toMatch(/about 3\smin in harm.*Last return/);
+  });
   test.each(["/", ENDPOINT, "/incidents/7"])("%s follows only the manager's link to the counted requests", (path) => {
     expect(draw(path)).toContain(`href="${LINK.replaceAll("&", "&amp;")}" data-count="1234"`);
     expect(draw(path, viewer)).not.toContain("incident=7");

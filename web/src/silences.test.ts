@@ -26,6 +26,11 @@ test.each([once, weekly])("rewording sends only the reason", (s) => {
   expect(change(s, { reason: "second" })).toEqual({ reason: "second" });
 });
 
+test("a longer silence is declared as planned work only if that is ticked", () => {
+  expect(change(once, { duration: "2d" })).not.toHaveProperty("planned");
+  expect(change(once, { duration: "2d", planned: true })).toHaveProperty("planned", true);
+});
+
 test("an emptied start is now, and leaves the end alone", () => {
   expect(change(once, { start: "" })).toEqual({ starts_at: new Date(NOW).toISOString() });
 });
