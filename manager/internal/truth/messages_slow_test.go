@@ -53,6 +53,20 @@ func TestMessageRegressions(t *testing.T) {
 			1, teamSetup{replicas: 1, period: 30 * sec, rate: 3, usual: turnedInto500, warmUp: 12 * minute},
 			calm{},
 		},
+		"the gateways of a fix begin within the last harm": {
+			1799544667, teamSetup{replicas: 2, period: 10 * sec, rate: 10, warmUp: 674 * sec, isWide: true, acknowledges: true},
+			relatedFaults{deploys: []time.Duration{0, 211 * sec, 482 * sec}, severalFaults: severalFaults{faults: []fault{
+				{until: 271 * sec, backend: "search", share: 1, responses: []response{noRoute}, version: "2"},
+				{from: 211 * sec, until: 542 * sec, backend: "search", share: 1, responses: []response{refused}, version: "3"},
+			}}},
+		},
+		"rejections follow an outage, and end": {
+			1799544868, teamSetup{replicas: 1, period: 10 * sec, rate: 3, warmUp: 510 * sec, restart: 192 * sec, downtime: 32 * sec},
+			severalFaults{faults: []fault{
+				{until: 155 * sec, backend: "catalog", share: 1, responses: []response{refused}},
+				{from: 77500 * ms, until: 301500 * ms, backend: "catalog", share: 1, responses: []response{lockedOut}},
+			}},
+		},
 		"an episode ends within another that has its requests": {
 			913226, teamSetup{replicas: 2, period: 30 * sec, rate: 3, usual: turnedInto500, warmUp: 1196 * sec, restart: 400 * sec, downtime: 20 * sec},
 			outage{"cart", 123 * sec, 1, []response{unavailable, refused, refused}},

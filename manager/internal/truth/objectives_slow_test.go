@@ -3,6 +3,7 @@
 package truth
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -51,7 +52,7 @@ func (g *stockGateway) serveOne(route string, r response, took time.Duration) {
 	g.log = append(g.log, e)
 	g.measure(e)
 	if r.call != noCall {
-		e.Backend, e.Status = binnacle.BackendID(strings.Trim(route, "/")), r.call
+		e.Backend, e.Status = binnacle.BackendID(cmp.Or(g.backendHost, strings.Trim(route, "/"))), r.call
 		g.measure(e)
 	}
 }

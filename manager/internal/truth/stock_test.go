@@ -31,6 +31,8 @@ type stockGateway struct {
 	service string
 	// host is the name that a Collector has found for it, or "".
 	host string
+	// backendHost is that of all backends of serveOne. If it is empty, each route has its own.
+	backendHost string
 	// version is that of its next process, or "". So is environment.
 	version, environment string
 	// namespace and instance are left out if they are empty.

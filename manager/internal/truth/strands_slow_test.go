@@ -39,12 +39,21 @@ var (
 	isSlow    = mishap{served, 2 * sec}
 )
 
-func inMarket(t *testing.T, play func(market)) {
+func inMarket(t *testing.T, play func(market)) { inMarketAt(t, "", play) }
+
+// inBothMarkets also plays with all backends on one host, whose ports a stock KrakenD does not count apart.
+func inBothMarkets(t *testing.T, play func(market)) {
+	t.Run("own hosts", func(t *testing.T) { inMarket(t, play) })
+	t.Run("one host", func(t *testing.T) { inMarketAt(t, "box", play) })
+}
+
+func inMarketAt(t *testing.T, backendHost string, play func(market)) {
 	inCompany(t, func(m *manager) {
 		m.addPagerDuty()
 		withJSONWebhook(m)
 	}, func(c *company) {
 		m := market{c, c.startGateway(10, "market", "")}
+		m.gateway.backendHost = backendHost
 		defer m.gateway.stop()
 		m.serve(8*minute, nil)
 		play(m)
@@ -96,7 +105,7 @@ func (m market) silenceFor(duration, name, value string) {
 }
 
 func TestEachCauseHasItsOwnEndAndReturn(t *testing.T) {
-	inMarket(t, func(m market) {
+	inBothMarkets(t, func(m market) {
 		m.serve(3*minute, mishaps{"/pay": isDown, "/stock": isFailing})
 		m.want("the incidents and pages", []int{len(m.incidents()), m.pages()}, []int{1, 1})
 		m.serve(4*minute, mishaps{"/stock": isFailing})
@@ -115,6 +124,43 @@ func TestEachCauseHasItsOwnEndAndReturn(t *testing.T) {
 			}
 		}
 		m.want("the counts", counts, map[string]uint64{"/pay": 600, "/stock": 1200})
+		timeline := get[api.IncidentDetail](m.manager, "/v1/incidents/"+m.incidents()[0].ID).Timeline
+		returns := only(timeline, func(e api.TimelineEntry) bool { return strings.HasSuffix(e.Text, " returned.") })
+		m.want("the returns in the timeline", len(returns), 1)
+	})
+}
+
+func TestTheLastMessageIsAboutTheLastCause(t *testing.T) {
+	inBothMarkets(t, func(m market) {
+		m.manager.mark(api.MarkOptional, api.MarkTarget{Service: "market", Route: "/offers"})
+		m.serve(2*minute, mishaps{"/pay": isDown, "/offers": isFailing})
+		m.serve(3*minute, mishaps{"/offers": isFailing})
+		m.serve(5*minute, nil)
+		m.want("the chat", m.chat(), []string{"CRITICAL /pay", "RECOVERED /pay", "RESOLVED /offers"})
+	})
+}
+
+func TestPlannedHarmSpeaksForNoOther(t *testing.T) {
+	inBothMarkets(t, func(m market) {
+		m.silenceFor("30m", "endpoint", "/offers")
+		m.serve(minute, nil)
+		m.serve(2*minute, mishaps{"/pay": isFailing, "/offers": isDown})
+		m.serve(2*minute, mishaps{"/offers": isDown})
+		m.want("the chat", m.chat(), []string{"CRITICAL /pay", "RESOLVED /pay"})
+		m.serve(5*minute, nil)
+		title := strings.ReplaceAll(m.availabilityOf("market").Worst[0].Title, " in service market", "")
+		m.want("the row", title, "Failed requests to GET /pay; Failed requests to GET /offers (planned)")
+	})
+}
+
+func TestSlownessBesideAnOutageIsTold(t *testing.T) {
+	inBothMarkets(t, func(m market) {
+		m.serve(2*minute, mishaps{"/pay": isDown, "/stock": isFailing, "/rates": isSlow})
+		for _, route := range []string{"/pay", "/stock", "/rates"} {
+			isTold := slices.ContainsFunc(m.manager.inboxes.read(chatHost), func(l line) bool { return strings.Contains(l.text, route) })
+			m.want("whether people hear of "+route, isTold, true)
+		}
+		m.want("the pages", m.pages(), 1)
 	})
 }
 

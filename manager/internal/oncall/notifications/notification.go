@@ -36,6 +36,9 @@ func (d *decider) notificationOf(c alerting.Conversation, state alerting.State, 
 			n.Incident = episodes.PartOf(r, groups, d.Names).Show()
 		}
 		n.Returns = earlyEnds(&r)
+		if !r.Until.IsZero() && r.Strands() != nil {
+			n.Incident.Brief = closingOf(&r)
+		}
 		d.finish(&n, c.Ended)
 		// Programs have a warning beside the alert whose critical causes are all silenced.
 		n.IsSilenced = n.IsSilenced || h.isHeld || (h.severity == api.Warning && n.Severity() == api.Critical)

@@ -134,6 +134,17 @@ func (d *decider) severityHeard(key string) api.Severity {
 	return d.hearingOf(*cmp.Or(d.byKey[key], new(history.Record))).severity
 }
 
+// closingOf returns the brief of an incident that is over. It is about the strands that have ended last, because people
+// have had the all-clear of the others.
+func closingOf(r *history.Record) api.Brief {
+	return r.BriefLedBy(slices.DeleteFunc(r.Strands(), func(name string) bool { return hasEndedEarly(r, r.Only(name).Until) })...)
+}
+
+// hasEndedEarly reports whether the all-clear of a strand with some end is due before that of its incident.
+func hasEndedEarly(r *history.Record, end time.Time) bool {
+	return !end.IsZero() && (r.Until.IsZero() || r.Until.Sub(end) >= alerting.AllClearAfter(0))
+}
+
 // earlyEnds returns the strands that have had their all-clear before the others. The all-clear of the whole incident
 // tells of those that end with it, and of its outage if only warnings are left.
 func earlyEnds(r *history.Record) (ends []alerting.Return) {
@@ -142,9 +153,8 @@ func earlyEnds(r *history.Record) (ends []alerting.Return) {
 	for _, name := range r.Strands() {
 		own := r.Only(name)
 		last := slices.MaxFunc(own.Parts, func(a, b history.Record) int { return a.Until.Compare(b.Until) })
-		isEarly := r.Until.IsZero() || r.Until.Sub(own.Until) >= alerting.AllClearAfter(0)
-		isRecovery := r.Until.IsZero() && !recovered.IsZero() && outage.Key == name
-		if own.Until.IsZero() || !last.AllClear.After(own.Until) || !isEarly || isRecovery {
+		isRecovery := outage.Key == name && !outage.Until.IsZero() && (!recovered.IsZero() || !r.Until.IsZero())
+		if !hasEndedEarly(r, own.Until) || !last.AllClear.After(own.Until) || isRecovery {
 			continue
 		}
 		in := own.Show()

@@ -134,19 +134,24 @@ func Compare(a, b api.HarmfulIncident) int {
 }
 
 // TitleOf returns a title for the sum of some episodes of one incident. The incident's own title names only its worst
-// harm, so it does not do if they have several kinds, or if only some are optional.
+// harm, so it does not do if they have several kinds, or if only some are optional or planned.
 func TitleOf(episodes []Episode) string {
 	const mostNamed = 3
 
 	type sort struct {
-		harm       api.HarmKind
-		isOptional bool
+		harm                  api.HarmKind
+		isOptional, isPlanned bool
 	}
+	isUnplanned := map[string]bool{}
+	for _, e := range episodes {
+		isUnplanned[e.OwnTitle] = isUnplanned[e.OwnTitle] || len(e.Spans.Without(e.Planned...)) > 0
+	}
+	leads := func(e Episode) bool { return e.IsCritical() && isUnplanned[e.OwnTitle] }
 	worstFirst := slices.SortedStableFunc(slices.Values(episodes), func(a, b Episode) int {
 		switch {
-		case a.IsCritical() == b.IsCritical():
+		case leads(a) == leads(b):
 			return cmp.Compare(b.Requests, a.Requests)
-		case a.IsCritical():
+		case leads(a):
 			return -1
 		}
 		return 1
@@ -154,9 +159,12 @@ func TitleOf(episodes []Episode) string {
 	var titles []string
 	isNamed, others := map[sort]bool{}, map[string]bool{}
 	for _, e := range worstFirst {
-		s, title := sort{e.Harm, e.IsOptional()}, e.OwnTitle
+		s, title := sort{e.Harm, e.IsOptional(), !isUnplanned[e.OwnTitle]}, e.OwnTitle
 		if s.isOptional {
 			title += " (optional)"
+		}
+		if s.isPlanned {
+			title += " (planned)"
 		}
 		switch {
 		case slices.Contains(titles, title):

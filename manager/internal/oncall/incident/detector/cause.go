@@ -293,6 +293,25 @@ func (c *cause) isLagging(node *profile) bool {
 	return !until.IsZero() && until.Before(c.last.Add(-harm.Tick)) && until.Sub(c.firstEnd) < youngFor
 }
 
+// hasComeAtItsEnd reports whether a node has begun to report only with the latest harm, as one of a fix does.
+func (c *cause) hasComeAtItsEnd(node *profile) bool {
+	first := c.heard[node]
+	return first.After(c.firstEnd) && c.last.Sub(first) <= harm.ExportInterval
+}
+
+// awaitsHarmedNode reports whether only some nodes have the harm, and the next long report of one is not due yet.
+// The successes of the others show no recovery.
+func (c *cause) awaitsHarmedNode(g *group, now time.Time) bool {
+	for node, until := range c.lagging {
+		s, r := g.senders[node.Subject.Node], c.subjects[node]
+		isAwaited := s != nil && !until.Before(c.last) && now.Sub(until) <= s.interval+2*harm.Tick
+		if isAwaited && r != nil && c.hits(r) {
+			return c.onSomeNodes() > 0
+		}
+	}
+	return false
+}
+
 // onSomeNodes returns how many times the share on the harmed nodes exceeds that of the place, if the others
 // are plainly spared, and otherwise 0. A place names one node at most, and a zone has several.
 func (c *cause) onSomeNodes() float64 {
@@ -305,7 +324,7 @@ func (c *cause) onSomeNodes() float64 {
 		case c.hits(r):
 			hit, n = hit.Plus(*r), n+1
 		case !c.last.IsZero() && !c.heard[p].Before(c.last),
-			c.isLagging(p), c.otherFailures[p] > failingShare*r.Requests:
+			c.hasComeAtItsEnd(p), c.isLagging(p), c.otherFailures[p] > failingShare*r.Requests:
 			otherTime = otherTime.Plus(*r)
 		}
 	}

@@ -115,7 +115,7 @@ func (c *cause) follow(g *group, now time.Time) {
 	} else {
 		patience = min(patience, maxIdleSeconds)
 	}
-	hasRecovered := c.recovery >= recoveryEvidence && now.Sub(c.until) >= harm.ExportInterval
+	hasRecovered := c.recovery >= recoveryEvidence && now.Sub(c.until) >= harm.ExportInterval && !c.awaitsHarmedNode(g, now)
 	hasClientsBack := c.back >= recoveryEvidence+c.before*harm.ExportInterval.Seconds()/2
 	c.over = hasRecovered || hasClientsBack || c.idle > patience || c.hasRecoveredInThinTraffic(now)
 	// A node, a revision or a host of a backend also becomes idle when its requests are served elsewhere.

@@ -35,11 +35,15 @@ func (m *maker) place(f *harm.Finding) {
 		m.take(in, e, f)
 		return
 	}
-	if in, with := m.find(f, m.belongsWith); in != nil {
+	in, with := m.find(f, m.belongsWith)
+	if in != nil && !in.hasBeside(with, f) {
 		m.take(in, m.follower(in, with, f), f)
 		return
 	}
-	if in, _ := m.find(f, (*episode).beganTogether); in != nil && len(in.episodes) < maxJoined {
+	if in == nil {
+		in, _ = m.find(f, (*episode).beganTogether)
+	}
+	if in != nil && len(in.episodes) < maxJoined {
 		m.take(in, m.join(in, f), f)
 		return
 	}
@@ -91,6 +95,13 @@ func (m *maker) take(in *Incident, e *episode, f *harm.Finding) {
 	in.IsPast = false
 	in.IsUnconfirmed = in.IsUnconfirmed && f.IsRestored
 	in.closed = time.Time{}
+}
+
+// hasBeside reports whether a finding that belongs with an episode has begun with it, but at other endpoints. One host
+// or one deploy is no reason that both end together, so it gets a strand of its own.
+func (in *Incident) hasBeside(with *episode, f *harm.Finding) bool {
+	isAtSame := slices.ContainsFunc(in.strand(with.Strand), func(e *episode) bool { return e.isAt(f) })
+	return !in.isBurn() && with.beganWith(f) && !isAtSame && len(in.episodes) < maxJoined
 }
 
 // follower returns the episode for a finding that belongs with another episode, in the strand of that.

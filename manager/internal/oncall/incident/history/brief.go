@@ -31,10 +31,13 @@ func (r *Record) Start() time.Time {
 }
 
 // MakeBrief returns that of a record with its present counts. The worst episode leads, and the note has the others.
-func (r *Record) MakeBrief() api.Brief {
+func (r *Record) MakeBrief() api.Brief { return r.BriefLedBy() }
+
+// BriefLedBy returns the brief with the worst episode of some strands as its subject. Without any, all can lead.
+func (r *Record) BriefLedBy(strands ...string) api.Brief {
 	counted := r.Incident
 	counted.Counts = r.CountsByKind()
-	return r.briefWith(counted)
+	return r.briefWith(counted, strands...)
 }
 
 // Summarize writes the Summary of a record. That has no counts, which would change it with each export.
@@ -44,11 +47,13 @@ func (r *Record) Summarize() {
 	}
 }
 
-func (r *Record) briefWith(counted api.Incident) api.Brief {
+func (r *Record) briefWith(counted api.Incident, leading ...string) api.Brief {
 	if !r.hasParts() {
 		return brief.During(brief.OfText(r.text()), r.Since, r.Until)
 	}
 	all := ranked(r.AllParts())
+	first := max(0, slices.IndexFunc(all, func(p Record) bool { return slices.Contains(leading, p.Strand) }))
+	all = slices.Concat(all[first:first+1], all[:first], all[first+1:])
 	lead := &all[0]
 	lead.Counts, lead.Estimated, lead.AtLeast = counted.Counts, counted.Estimated, counted.AtLeast
 	lead.ReportedUsers, lead.ConsumerCount = counted.ReportedUsers, counted.ConsumerCount

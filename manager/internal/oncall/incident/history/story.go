@@ -58,10 +58,21 @@ func Combine(parts []Record) Record {
 		r.Endpoints = endpoints[:min(len(endpoints), harm.MaxListed)]
 		r.EndpointCount = max(r.EndpointCount, p.EndpointCount, len(endpoints))
 	}
+	if r.Ending == harm.EndingRejected && haveRejectionsRecovered(all, r.Until) {
+		r.Ending = ""
+	}
 	r.Announced, r.Scopes, r.AtEndpoints, r.Selections = time.Time{}, nil, nil, nil
 	r.Strand, r.Joined, r.Declared = "", time.Time{}, nil
 	r.SetExposures(nil)
 	return r
+}
+
+// haveRejectionsRecovered reports whether the rejections that hid the recovery of an episode have ended in one.
+func haveRejectionsRecovered(parts []Record, end time.Time) bool {
+	hidden := parts[slices.IndexFunc(parts, func(p Record) bool { return p.Ending == harm.EndingRejected })]
+	return slices.ContainsFunc(parts, func(p Record) bool {
+		return p.Strand == hidden.Strand && p.Until.Equal(end) && p.Ending == "" && p.Counts[api.HarmRejected] > 0
+	})
 }
 
 // ranked returns the episodes that last, and then the others. The worst of each come first.

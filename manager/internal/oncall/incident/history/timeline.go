@@ -39,6 +39,16 @@ func observations(old, r *Record, now time.Time) (list []api.TimelineEntry) {
 		if i >= max(known, 1) {
 			add(p.Start(), "episode", fmt.Sprintf("Problem %d began with the severity %s. %s", i+1, p.Severity, p.observed()))
 		}
+		// The entries of the whole incident have its own end and return.
+		if i >= known || p.Joined.IsZero() || !r.Until.IsZero() || !old.Until.IsZero() {
+			continue
+		}
+		switch had := old.AllParts()[i].Until; {
+		case had.IsZero() && !p.Until.IsZero():
+			add(p.Until, "episode", strings.TrimSpace(fmt.Sprintf("Problem %d ended. %s", i+1, p.Ending)))
+		case !had.IsZero() && p.Until.IsZero():
+			add(cmp.Or(p.Returned, now), "episode", fmt.Sprintf("Problem %d returned.", i+1))
+		}
 	}
 	switch {
 	case !r.Until.IsZero() && old != nil && !old.Until.IsZero(): // a correction
