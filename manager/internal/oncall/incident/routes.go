@@ -72,8 +72,8 @@ func (w *Watcher) Feature() feature.Feature {
 		Handler: feature.OK(w.declareUsual),
 	}, {
 		Pattern: "POST /v1/incidents/{id}/episodes/{n}/usual", Role: access.Operator, Scope: feature.AnyGroup, Target: feature.Incident,
-		ID: "declareEpisodeUsual", Tag: "events", Summary: "Declare the level of one episode usual, counted from 1",
-		Command: "incidents usual ID --episode NUMBER",
+		ID: "declareEpisodeUsual", Tag: "events", Summary: "Declare the level of one episode usual", Command: "incidents usual ID --episode NUMBER",
+		Params:  []spec.Param{spec.Path("n", spec.Number, "The number of the episode, counted from 1.")},
 		Handler: feature.OK(w.declareUsual),
 	}}}
 }

@@ -26,7 +26,8 @@ func groupOf(a api.Alert) binnacle.Group { return binnacle.Group(a.Labels[binnac
 // group of an incident, and people get the groups that their filter admits.
 func (d *decider) notificationOf(c alerting.Conversation, state alerting.State, r history.Record) alerting.Notification {
 	h := d.hearingOf(r)
-	if r = h.Record; h.hasExpired {
+	r = h.Record
+	if h.hasExpired {
 		state = alerting.Ended
 	}
 	isShared := alerting.IncidentOf(c.Alert) != "" && len(r.Groups) > 1

@@ -80,7 +80,10 @@ func (s *silence) holds(t time.Time) bool {
 func (s *silence) at(t time.Time) api.Silence {
 	shown := s.Silence
 	shown.Planned = s.isPlan()
-	shown.Version = etag.Of(s.Matchers, s.StartsAt, s.EndsAt, s.Repeat, s.Reason, shown.Planned)
+	shown.Version = etag.Of(s.Matchers, s.StartsAt, s.EndsAt, s.Repeat, s.Reason)
+	if s.asSaved().IsDeclared {
+		shown.Version = etag.Of(shown.Version, "declared")
+	}
 	w, isLeft := s.window(t)
 	switch {
 	case !isLeft:
