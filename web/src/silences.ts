@@ -26,7 +26,15 @@ export interface Draft {
 
 export function newDraft(matchers: readonly string[], zone: string): Draft {
   const window = { weekdays: [], from: "02:00", until: "04:00", zone };
-  return { matchers: matchers.join("\n"), reason: "", start: "", duration: "2h", repeats: false, planned: false, ...window };
+  return {
+    matchers: matchers.join("\n"),
+    reason: "",
+    start: "",
+    duration: "2h",
+    repeats: false,
+    planned: false,
+    ...window,
+  };
 }
 
 /** The draft of a stored silence. Nothing in it depends on the clock. */

@@ -42,6 +42,26 @@ func TestTheFirstReplicaToReportIsNotBlamed(t *testing.T) {
 	})
 }
 
+// The gateways of a fix begin within the last export with harm, and do not have it.
+func TestTheGatewaysOfAFixConfineNothing(t *testing.T) {
+	setup := teamSetup{replicas: 2, period: 10 * sec, rate: 10, warmUp: 674 * sec, isWide: true, acknowledges: true}
+	s := relatedFaults{deploys: []time.Duration{0, 211 * sec, 482 * sec}}
+	s.faults = []fault{
+		{until: 271 * sec, backend: "search", share: 1, responses: []response{noRoute}, version: "2"},
+		{from: 211 * sec, until: 542 * sec, backend: "search", share: 1, responses: []response{refused}, version: "3"},
+	}
+	playRelated(t, 1799544667, setup, s)
+}
+
+func TestAnOutageRecoversWithTheRejectionsAfterIt(t *testing.T) {
+	setup := teamSetup{replicas: 1, period: 10 * sec, rate: 3, warmUp: 510 * sec, restart: 192 * sec, downtime: 32 * sec}
+	s := severalFaults{faults: []fault{
+		{until: 155 * sec, backend: "catalog", share: 1, responses: []response{refused}},
+		{from: 77500 * ms, until: 301500 * ms, backend: "catalog", share: 1, responses: []response{lockedOut}},
+	}}
+	readChat(t, 1799544868, setup, s, func(r *reading) { r.checkAccounts(s) })
+}
+
 // TestMessageRegressions plays scenes that once had an untrue message.
 func TestMessageRegressions(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -52,20 +72,6 @@ func TestMessageRegressions(t *testing.T) {
 		"usual 404s become 500": {
 			1, teamSetup{replicas: 1, period: 30 * sec, rate: 3, usual: turnedInto500, warmUp: 12 * minute},
 			calm{},
-		},
-		"the gateways of a fix begin within the last harm": {
-			1799544667, teamSetup{replicas: 2, period: 10 * sec, rate: 10, warmUp: 674 * sec, isWide: true, acknowledges: true},
-			relatedFaults{deploys: []time.Duration{0, 211 * sec, 482 * sec}, severalFaults: severalFaults{faults: []fault{
-				{until: 271 * sec, backend: "search", share: 1, responses: []response{noRoute}, version: "2"},
-				{from: 211 * sec, until: 542 * sec, backend: "search", share: 1, responses: []response{refused}, version: "3"},
-			}}},
-		},
-		"rejections follow an outage, and end": {
-			1799544868, teamSetup{replicas: 1, period: 10 * sec, rate: 3, warmUp: 510 * sec, restart: 192 * sec, downtime: 32 * sec},
-			severalFaults{faults: []fault{
-				{until: 155 * sec, backend: "catalog", share: 1, responses: []response{refused}},
-				{from: 77500 * ms, until: 301500 * ms, backend: "catalog", share: 1, responses: []response{lockedOut}},
-			}},
 		},
 		"an episode ends within another that has its requests": {
 			913226, teamSetup{replicas: 2, period: 30 * sec, rate: 3, usual: turnedInto500, warmUp: 1196 * sec, restart: 400 * sec, downtime: 20 * sec},

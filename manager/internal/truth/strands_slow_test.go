@@ -109,6 +109,7 @@ func TestEachCauseHasItsOwnEndAndReturn(t *testing.T) {
 		m.serve(3*minute, mishaps{"/pay": isDown, "/stock": isFailing})
 		m.want("the incidents and pages", []int{len(m.incidents()), m.pages()}, []int{1, 1})
 		m.serve(4*minute, mishaps{"/stock": isFailing})
+		m.want("the row", m.availabilityOf("market").Worst[0].Title, "Failed requests to GET /stock; and 1 more problem")
 		m.restart()
 		m.serve(minute, mishaps{"/stock": isFailing})
 		m.serve(2*minute, mishaps{"/pay": isDown, "/stock": isFailing})
@@ -148,7 +149,7 @@ func TestPlannedHarmSpeaksForNoOther(t *testing.T) {
 		m.serve(2*minute, mishaps{"/offers": isDown})
 		m.want("the chat", m.chat(), []string{"CRITICAL /pay", "RESOLVED /pay"})
 		m.serve(5*minute, nil)
-		title := strings.ReplaceAll(m.availabilityOf("market").Worst[0].Title, " in service market", "")
+		title := m.availabilityOf("market").Worst[0].Title
 		m.want("the row", title, "Failed requests to GET /pay; Failed requests to GET /offers (planned)")
 	})
 }

@@ -24,7 +24,11 @@ export function timeColumn<T>(key: string, label: string, seconds: (row: T) => n
 }
 
 /** The share of good requests. of returns all requests and the bad ones. */
-export function shareColumn<T>(key: string, label: string, of: (row: T) => [number, number, boolean?]): FigureColumn<T> {
+export function shareColumn<T>(
+  key: string,
+  label: string,
+  of: (row: T) => [number, number, boolean?],
+): FigureColumn<T> {
   const share = (row: T): Figure => {
     const [requests, bad, isEstimate = false] = of(row);
     const unit: Unit = { name: "%", write: () => goodShare(requests, bad) };

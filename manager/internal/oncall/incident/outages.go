@@ -2,6 +2,7 @@ package incident
 
 import (
 	"cmp"
+	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -43,7 +44,8 @@ func outageEpisode(r, part *history.Record, g binnacle.Group) outages.Episode {
 	}
 	e := outages.Episode{Incident: part.Incident, Group: g, AtEndpoints: part.AtEndpoints}
 	e.Counts, e.Declared = part.CountsByKind(), r.DeclarationOf(part)
-	e.OwnTitle, e.Harm = part.MakeTitle(), part.Wording.HarmKind(part.Kind)
+	e.OwnTitle = strings.TrimSuffix(part.MakeTitle(), " in service "+part.Wording.Service)
+	e.Harm = part.Wording.HarmKind(part.Kind)
 	e.ID, e.Key, e.Since, e.Until = r.ID, r.Key, r.Since, r.Until
 	e.Groups = []binnacle.Group{g}
 	e.Objectives = r.Objectives
@@ -53,7 +55,7 @@ func outageEpisode(r, part *history.Record, g binnacle.Group) outages.Episode {
 	e.IsLasting = until.IsZero()
 	e.Title = r.MakeTitle()
 	if e.IsSilent { // The incident's title can name other services.
-		e.Title = e.OwnTitle
+		e.Title = part.MakeTitle()
 	}
 
 	e.Spans = part.Spans(cmp.Or(until, time.Now()))

@@ -20,7 +20,7 @@ import (
 type Episode struct {
 	// Incident has the id, key, title and times of the whole incident. Its other fields are those of the episode.
 	api.Incident
-	// OwnTitle is the title of the episode, and Harm the kind that this names.
+	// OwnTitle is the title of the episode without its service, and Harm the kind that this names.
 	OwnTitle string
 	Harm     api.HarmKind
 	Group    binnacle.Group
@@ -174,7 +174,8 @@ func TitleOf(episodes []Episode) string {
 			isNamed[s], titles = true, append(titles, title)
 		}
 	}
-	if len(titles) == 1 {
+	// The title of an incident that lasts leaves out what has ended.
+	if len(titles) == 1 && (len(others) == 0 || !episodes[0].Until.IsZero()) {
 		return episodes[0].Title
 	}
 	if len(others) > 0 {
