@@ -80,7 +80,7 @@ export function SilenceForm({ store, subject, presets = [], edited, progress, on
       <Checkbox of={form.field("repeats")} label="Repeat each week, for a year" />
       {draft.repeats ? <Windows {...form} /> : <Period of={form} old={old?.repeat ? undefined : old} now={now} />}
       {planning === "if declared" && <Checkbox of={form.field("planned")} label="Count it as planned work" />}
-      <p class="aside" data-testid="silence-planned">
+      <p class="aside" data-testid="silence-planning">
         {planning === "always" || draft.planned ? PLANNED : UNPLANNED}
       </p>
       <Input of={form.field("reason")} label="Reason" />
