@@ -311,16 +311,23 @@ export function needs(s: NeedsOf): Need[] {
   const scope = scopeOf(query);
   const picker = Object.keys(scope).length > 0 ? [...members, each(membersPath(scope), 30_000)] : members;
   const names = me ? [namesNeed(me), ...members] : [];
-  const ofMap = (of: Window, groups?: Search, outdatedBy?: string): Need[] => [...(mayReadAllTraces(me) ? [{ ...dependenciesNeed(of, groups), outdatedBy }] : []), ...(s.inView?.pointed ?? []).map(once)];
+  const ofMap = (of: Window, groups?: Search, outdatedBy?: string): Need[] => {
+    const behind = mayReadAllTraces(me) ? [{ ...dependenciesNeed(of, groups), outdatedBy }] : [];
+    return [...behind, ...(s.inView?.pointed ?? []).map(once)];
+  };
   switch (page) {
     case "overview": {
       const headline = headlineNeed(s.troubles);
       const [charted, minute] = [loaded(data, answer.path).body?.course, loaded(data, headline.path).body?.last_minute];
       const { charts: outdatedBy, minute: laterRange } = w.kind === "live" ? outdatedOf(charted, minute) : {};
       // Traces have shown another backend.
-      const named = loaded(data, answer.path).body?.map?.backends.rows?.flatMap((r) => r.service ?? []).sort().join();
+      const backends = loaded(data, answer.path).body?.map?.backends.rows;
+      const named = backends?.flatMap((r) => r.service ?? []).sort().join();
       const live = w.kind === "live" ? [{ ...headline, outdatedBy: laterRange }, { ...serviceTrendsNeed(w), outdatedBy }] : [];
-      return [...live, ...course.map((n) => (n === answer ? { ...n, outdatedBy } : n)), ...trends, ...later(...ofMap(w, {}, named)), ...members, each(alertsPath, 5000), each(setupPath), ...(s.nodes().length === 0 ? [each(sendersPath, FAST)] : [])];
+      const traffic = course.map((n) => (n === answer ? { ...n, outdatedBy } : n));
+      const senders = s.nodes().length === 0 ? [each(sendersPath, FAST)] : [];
+      const states = [...members, each(alertsPath, 5000), each(setupPath), ...senders];
+      return [...live, ...traffic, ...trends, ...later(...ofMap(w, {}, named)), ...states];
     }
     case "senders":
       return [each(scoped(sendersPath, scope), FAST), ...(Object.keys(scope).length > 0 ? [once(sendersPath)] : []), ...picker];

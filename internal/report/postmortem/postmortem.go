@@ -66,7 +66,8 @@ func (doc *document) incident(d *api.IncidentDetail, now time.Time) {
 		var number int
 		doc.table("Problems", []string{"Number", "Start", "Severity", "Affected", "What"}, rows(d.Episodes, func(e api.IncidentEpisode) []string {
 			number++
-			return []string{strconv.Itoa(number), known(doc.time(e.Since)), string(e.Severity), e.HarmedRequests(), e.Sentence(clock)}
+			start := known(doc.time(e.Since))
+			return []string{strconv.Itoa(number), start, string(e.Severity), e.HarmedRequests(), e.Sentence(clock)}
 		}))
 	}
 	for _, warning := range d.Warnings {

@@ -69,7 +69,11 @@ export function IncidentList({ store, incidents, cards }: { store: Store; incide
           <a href={incidentHref(i)} class={i.until ? undefined : `lasts lasts-${TONES[i.severity]}`} data-testid="incident">
             <span><span class="ended">{i.card && ENDINGS[i.card.state]}</span><strong>{headlineOf(i)}</strong>{!cards && <small><Phrases phrases={plainLine(i, "Cause")} now={now} /></small>}{i.card?.earlier && <small>{i.card.earlier}</small>}</span>
             <Status incident={i} now={now} />
-            <span>{lasted(i, now)}<small>{i.until ? "from" : "since"} <Time at={startOf(i)} now={now} /></small><Returned incident={i} now={now} /></span>
+            <span>
+              {lasted(i, now)}
+              <small>{i.until ? "from" : "since"} <Time at={startOf(i)} now={now} /></small>
+              <Returned incident={i} now={now} />
+            </span>
             <span>{i.card?.harm?.who}{!cards && <small data-testid="affected">{i.card?.harm?.requests}</small>}</span>
             {cards && <BriefLines incident={i} now={now} />}
           </a>

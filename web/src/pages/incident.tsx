@@ -146,7 +146,10 @@ function Part({ title, timed, more, children }: { title: string; timed?: boolean
 }
 
 /** Causes that began together are declared usual one by one. */
-const hasSeveralCauses = (i: Incident): boolean => new Set(i.episodes?.filter((e) => !e.until).map((e) => e.key)).size > 1;
+function hasSeveralCauses(i: Incident): boolean {
+  const lasting = i.episodes?.filter((e) => !e.until);
+  return new Set(lasting?.map((e) => e.key)).size > 1;
+}
 
 function DeclareOne({ store, i, episode }: { store: Store; i: Incident; episode: number }) {
   if (!mayOperate(store, i)) return null;
@@ -193,7 +196,9 @@ function Entries({ entries, now }: { entries: readonly TimelineEntry[]; now: num
 /** The groups whose operators may act on an incident. No right names the group "*", so that needs the role. */
 const groupsOf = (i: Incident): string[] => (i.groups ?? [""]).map((g) => g || "*");
 
-const mayOperate = (store: Store, i: Incident): boolean => groupsOf(i).every((g) => may(store.state.me, "operator", "", g));
+function mayOperate(store: Store, i: Incident): boolean {
+  return groupsOf(i).every((g) => may(store.state.me, "operator", "", g));
+}
 
 /** What a person can do about an incident. It stays in view. */
 function Respond({ store, i, now }: { store: Store; i: Incident; now: number }) {

@@ -137,7 +137,8 @@ func (d *decider) severityHeard(key string) api.Severity {
 // closingOf returns the brief of an incident that is over. It is about the strands that have ended last, because people
 // have had the all-clear of the others.
 func closingOf(r *history.Record) api.Brief {
-	return r.BriefLedBy(slices.DeleteFunc(r.Strands(), func(name string) bool { return hasEndedEarly(r, r.Only(name).Until) })...)
+	isEarly := func(name string) bool { return hasEndedEarly(r, r.Only(name).Until) }
+	return r.BriefLedBy(slices.DeleteFunc(r.Strands(), isEarly)...)
 }
 
 // hasEndedEarly reports whether the all-clear of a strand with some end is due before that of its incident.

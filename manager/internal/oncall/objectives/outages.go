@@ -206,8 +206,8 @@ func usualAbsence(parts []outages.Episode, within timerange.Span) api.UsualAbsen
 // harmOf adds up the episodes of one incident. It only estimates their requests unless readsStore is set.
 func (s *Service) harmOf(ctx context.Context, parts []outages.Episode, within timerange.Span, readsStore bool) (api.HarmfulIncident, error) {
 	first := &parts[0]
-	in := api.HarmfulIncident{ID: first.ID, Title: outages.TitleOf(parts), Since: first.Spans[0].Since, Outage: outages.Sum(parts, within)}
-	in.Planned = true
+	in := api.HarmfulIncident{ID: first.ID, Title: outages.TitleOf(parts), Since: first.Spans[0].Since, Planned: true}
+	in.Outage = outages.Sum(parts, within)
 	count := func(e *outages.Episode, spans timerange.Spans) (harm, error) {
 		isCounted := e.AtEndpoints != nil && len(e.Spans.Without(spans...)) == 0
 		if readsStore && len(spans) > 0 && !isCounted {

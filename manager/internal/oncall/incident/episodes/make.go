@@ -141,7 +141,8 @@ func (s *State) lasting() iter.Seq2[*Incident, *episode] {
 // expire ends the alerts of the incidents that can no longer be reopened, and later forgets them.
 func (m *maker) expire() {
 	m.Incidents = slices.DeleteFunc(m.Incidents, func(in *Incident) bool {
-		if !in.isExpired && !in.closed.IsZero() && m.Now.Sub(timerange.Later(in.closed, in.Until)) > reopenWithin && !m.isContinued(in, in.episodes) {
+		isOld := !in.closed.IsZero() && m.Now.Sub(timerange.Later(in.closed, in.Until)) > reopenWithin
+		if !in.isExpired && isOld && !m.isContinued(in, in.episodes) {
 			in.IsPast, in.isExpired = true, true
 			in.closed = m.Now.Add(-reopenWithin)
 		}

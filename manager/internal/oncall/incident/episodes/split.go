@@ -90,7 +90,8 @@ func (v view) findTurn(e *episode) time.Time {
 	if !slices.ContainsFunc(e.Scopes, func(s history.Scope) bool { return s.Symptom.IsClientStatus() }) {
 		return time.Time{}
 	}
-	from, to := v.within(failures.Period{Since: timerange.Later(e.Since, e.Returned), Until: v.edges[len(v.edges)-1]})
+	latest := timerange.Later(e.Since, e.Returned)
+	from, to := v.within(failures.Period{Since: latest, Until: v.edges[len(v.edges)-1]})
 	for _, kind := range []api.HarmKind{api.HarmFailed, api.HarmClientError} {
 		steps := make([]harm.Ratio, to-from)
 		for i := range steps {

@@ -81,7 +81,8 @@ func (s *State) episodeFrom(r history.Record, written time.Time) *episode {
 	for _, v := range r.WorstHit {
 		h.Consumers[v.Digest] = float64(v.Requests)
 	}
-	e := &episode{Record: r, worst: r, id: s.nextID(), past: h, harm: h, blamed: r.Backends, told: r.Backends, endpoints: limits{}}
+	e := &episode{Record: r, worst: r, id: s.nextID(), past: h, harm: h, endpoints: limits{}}
+	e.blamed, e.told = r.Backends, r.Backends
 	e.former = []moment{{written, r}}
 	e.exposures = r.Exposures
 	e.floor, e.reached = r.Since, r.Until

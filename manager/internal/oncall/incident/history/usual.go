@@ -89,7 +89,8 @@ func (r *Record) toDeclare(episode int) ([]Record, error) {
 	case episode > 0:
 		parts, what = parts[episode-1:episode], fmt.Sprintf("episode %d of %s", episode, what)
 	case r.Strands() != nil:
-		parts = slices.DeleteFunc(slices.Clone(parts), func(p Record) bool { return !hasLevel(p) || p.Until.IsZero() != r.Until.IsZero() })
+		isLeftOut := func(p Record) bool { return !hasLevel(p) || p.Until.IsZero() != r.Until.IsZero() }
+		parts = slices.DeleteFunc(slices.Clone(parts), isLeftOut)
 		if len((&Record{Parts: parts}).Strands()) > 1 {
 			return refuse("%s has several causes, so choose one with --episode: %s", what, r.numbered(hasLevel))
 		}
