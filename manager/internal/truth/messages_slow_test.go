@@ -62,6 +62,9 @@ func TestAnOutageRecoversWithTheRejectionsAfterIt(t *testing.T) {
 	readChat(t, 1799544868, setup, s, func(r *reading) { r.checkAccounts(s) })
 }
 
+// One export has the last 404s that a backend has passed on, and its first failures.
+func TestRefusalsThatReachedClientsExplainNoFailure(t *testing.T) { playSeveral(t, 1799544833) }
+
 // TestMessageRegressions plays scenes that once had an untrue message.
 func TestMessageRegressions(t *testing.T) {
 	for name, c := range map[string]struct {

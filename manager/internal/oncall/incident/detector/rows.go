@@ -137,6 +137,15 @@ type splitter struct {
 	// long has the calls that can have made a request slow, and failed those that failed, in order of their routes.
 	long   []*tally.Timed
 	failed []*tally.Count
+	// passedOn counts the responses that have a backend's 4xx.
+	passedOn map[refusal]float64
+}
+
+// A refusal is a 4xx of a backend at a route.
+type refusal struct {
+	route   string
+	backend binnacle.BackendID
+	status  int
 }
 
 // served holds the requests of one endpoint in one export.
@@ -156,9 +165,10 @@ func (s *splitter) split(x *tally.Export, p *report, consumers []*usage.Report) 
 	const minLongCall = 50 * time.Millisecond
 
 	if s.endpoints == nil {
-		s.endpoints = map[*profile]*served{}
+		s.endpoints, s.passedOn = map[*profile]*served{}, map[refusal]float64{}
 	}
 	clear(s.endpoints)
+	clear(s.passedOn)
 	s.report = p
 	s.order = s.order[:0]
 	s.rows = s.rows[:0]
@@ -183,6 +193,11 @@ func (s *splitter) split(x *tally.Export, p *report, consumers []*usage.Report) 
 		}
 	}
 	slices.SortStableFunc(s.failed, func(a, b *tally.Count) int { return cmp.Compare(a.Route, b.Route) })
+	for _, c := range x.Irregular {
+		if c.Reason == reason.BackendStatus && c.Status < http.StatusInternalServerError {
+			s.passedOn[refusal{c.Route, c.Backend, c.Status}] += c.N
+		}
+	}
 	for _, c := range x.Irregular {
 		s.addIrregular(c, s.callBehind(&c))
 	}
@@ -266,10 +281,13 @@ func (s *splitter) callBehind(c *tally.Count) (call tally.Count) {
 	}
 	for _, route := range [...]string{c.Route, ""} {
 		for i := sort.Search(len(s.failed), func(i int) bool { return s.failed[i].Route >= route }); i < len(s.failed) && s.failed[i].Route == route; i++ {
-			k := s.failed[i]
+			k := *s.failed[i]
+			if k.Status != c.Status { // Calls whose status has reached clients explain no other.
+				k.N -= s.passedOn[refusal{c.Route, k.Backend, k.Status}]
+			}
 			fits := k.Backend == c.Backend && (c.Reason == reason.Incomplete || (k.Reason == c.Reason && reason.Explains(k.Status, c.Status)))
 			if fits && (k.Status == c.Status || (k.N > call.N && call.Status != c.Status)) {
-				call = *k
+				call = k
 			}
 		}
 	}
