@@ -33,7 +33,7 @@ var takesNoVersion = map[string]string{
 	"It is an order, and replaces nothing that a person has written.": "drainNode forgetNode moveLead removeManager resetQuotas " +
 		"restartGroup restartNode resumeRollout undrainNode",
 	"It sets or removes a mark that has no content.": "confirmClock confirmRestore decideRevocationReview declareIncidentUsual " +
-		"dismissDeploy dismissSetupStep dropKeptBackups liftRevocation removeBackendDeploy restoreSetupStep",
+		"declareEpisodeUsual dismissDeploy dismissSetupStep dropKeptBackups liftRevocation removeBackendDeploy restoreSetupStep",
 	"It names a revision, which never changes and stays in the history.": "setRevisionAside",
 }
 
