@@ -136,7 +136,9 @@ func TestExportersAlone(t *testing.T) {
 	testkit.WaitFor(t, "an incident names Traefik's service", func() error {
 		send("/legacy", 5, http.StatusBadGateway)
 		incidents := must(c.client.Cluster(t.Context())).Health.Incidents
-		if !slices.ContainsFunc(incidents, func(in api.Incident) bool { return slices.Contains(in.Backends, "legacy@file") }) {
+		// The other requests of this test have just stopped, which can be another cause of that incident.
+		blames := func(e api.IncidentEpisode) bool { return slices.Contains(e.Backends, "legacy@file") }
+		if !slices.ContainsFunc(incidents, func(in api.Incident) bool { return slices.ContainsFunc(in.Episodes, blames) }) {
 			return fmt.Errorf("have %+v", incidents)
 		}
 		return nil

@@ -131,12 +131,12 @@ func TestANodeAndAStockKrakenDTellTheSame(t *testing.T) {
 				backend.Close()
 			}
 			time.Sleep(20 * time.Second) // Real time: harm must last for two exports.
-			testkit.WaitFor(t, "each fault has its incident", r.compareIncidents)
+			testkit.WaitFor(t, "each fault has its episode", r.compareIncidents)
 			stop()
 			clients.Wait()
 			testkit.WaitFor(t, "the counts equal the clients' log", r.compareCounts)
 			testkit.WaitFor(t, "the budget equals the clients' log", r.compareBudget)
-			testkit.WaitFor(t, "the breaker's incident has all its failures", r.compareHarm)
+			testkit.WaitFor(t, "the breaker's episodes have all its failures", r.compareHarm)
 			testkit.WaitFor(t, "the requests are found", r.compareRequests)
 			testkit.WaitFor(t, "each count links to its requests", func() error { return r.compareLinks(r.isExplained) })
 		})
@@ -274,13 +274,25 @@ func (r *sceneRun) send(s stockScene, i int) {
 
 func (s stockScene) route() string { return "/" + s.name + "/{id}" }
 
+// failures returns the episodes at a route. The faults begin together, so they are the causes of one incident.
+func (r *sceneRun) failures(route string) (found []api.IncidentEpisode) {
+	isRoute := func(at api.IncidentEndpoint) bool { return at.Route == route }
+	for _, in := range must(r.client.Incidents(r.t.Context(), time.Now().Add(-time.Hour), time.Now())) {
+		for _, e := range in.Episodes {
+			if e.Kind == api.IncidentFailing && slices.ContainsFunc(e.Endpoints, isRoute) {
+				found = append(found, e)
+			}
+		}
+	}
+	return found
+}
+
 func (r *sceneRun) compareIncidents() (err error) {
-	all := must(r.client.Incidents(r.t.Context(), time.Now().Add(-time.Hour), time.Now()))
 	for _, s := range stockScenes {
 		var causes []string
-		for _, in := range all {
-			if slices.ContainsFunc(in.Endpoints, func(e api.IncidentEndpoint) bool { return e.Route == s.route() }) && in.Kind == api.IncidentFailing {
-				causes = append(causes, in.Cause)
+		for _, e := range r.failures(s.route()) {
+			if e.Until.IsZero() || s.cause == "" {
+				causes = append(causes, e.Cause)
 			}
 		}
 		isRight := len(causes) == 1 && strings.Contains(causes[0], s.cause)
@@ -288,7 +300,7 @@ func (r *sceneRun) compareIncidents() (err error) {
 			isRight = len(causes) == 0
 		}
 		if !isRight {
-			err = errors.Join(err, fmt.Errorf("%s: got incidents with the causes %q; want %q", s.name, causes, s.cause))
+			err = errors.Join(err, fmt.Errorf("%s: got the causes %q; want %q", s.name, causes, s.cause))
 		}
 	}
 	return err
@@ -327,14 +339,14 @@ func (r *sceneRun) compareBudget() error {
 	return nil
 }
 
-// compareHarm checks the incident whose requests have failed for two reasons.
+// compareHarm checks the endpoint whose requests have failed for two reasons.
 func (r *sceneRun) compareHarm() error {
 	const route = "/breaker/{id}"
 	want := r.statuses[route+" 500"]
 	var got uint64
-	for _, in := range must(r.client.Incidents(r.t.Context(), time.Now().Add(-time.Hour), time.Now())) {
-		if in.Kind == api.IncidentFailing && len(in.Endpoints) == 1 && in.Endpoints[0].Route == route {
-			got += uint64(in.Requests)
+	for _, e := range r.failures(route) {
+		if len(e.Endpoints) == 1 {
+			got += e.Counts.Total()
 		}
 	}
 	if want == 0 || !r.isClose(got, want) {
