@@ -50,7 +50,9 @@ func (p program) plus(o program) program {
 
 // findPartings looks for the programs of an episode that are untold, and for those that have recovered.
 func (v view) findPartings(e *episode, got *figures) {
-	if len(e.blamed) < 2 || got.Harmed == 0 || got.isInexact {
+	// A wide finding of 4xx can name an endpoint that always has some, which would never recover.
+	mayBeUsual := slices.ContainsFunc(e.Scopes, func(s history.Scope) bool { return s.Symptom.Class.MayBeStrangers() })
+	if len(e.blamed) < 2 || got.Harmed == 0 || got.isInexact || mayBeUsual {
 		return
 	}
 	during := failures.Period{Since: timerange.Later(got.Since, e.Returned), Until: v.edges[len(v.edges)-1]}
