@@ -125,7 +125,7 @@ func TestEachCauseHasItsOwnEndAndReturn(t *testing.T) {
 			}
 		}
 		m.want("the counts", counts, map[string]uint64{"/pay": 600, "/stock": 1200})
-		timeline := get[api.IncidentDetail](m.manager, "/v1/incidents/"+m.incidents()[0].ID).Timeline
+		timeline := get[api.IncidentDetail](m.manager, "/v1/incidents/%s", m.incidents()[0].ID).Timeline
 		returns := only(timeline, func(e api.TimelineEntry) bool { return strings.HasSuffix(e.Text, " returned.") })
 		m.want("the returns in the timeline", len(returns), 1)
 	})
