@@ -188,7 +188,7 @@ func (s *standalone) stop() error {
 	s.log.Info("stopping", "drain_delay", s.delay, "drain_timeout", limit)
 	notifyService(agent.PhaseStopping)
 	s.traffic.ServeOn(s.delay) // a second signal ends the process at once
-	s.ln.Close()
+	control.ClosePort(s.ln, systemd.MayKeep())
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	context.AfterFunc(ctx, s.endDrains)

@@ -284,6 +284,7 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	a.supervisor.drainBeforeStop(bg)
 	a.shares.collect(bg)
 	a.shares.save()
+	a.supervisor.runner.closePort()
 	stopErr := a.supervisor.stop()
 	a.exportOwn()
 	stopRelay()

@@ -98,4 +98,7 @@ func (r *programRunner) shutdownWait(*prepared) time.Duration { return 0 }
 
 func (r *programRunner) port() int { return r.program.Port() }
 
+// closePort does nothing, because the program owns its port.
+func (r *programRunner) closePort() {}
+
 func (r *programRunner) close() { r.program.Close() }

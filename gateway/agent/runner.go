@@ -44,6 +44,8 @@ type runner interface {
 	shutdownWait(c *prepared) time.Duration
 	// port returns the traffic port.
 	port() int
+	// closePort is called before the last process is stopped, so that the port closes when that stops accepting.
+	closePort()
 	// close releases the sockets that outlive single processes.
 	close()
 }

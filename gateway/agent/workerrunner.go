@@ -79,6 +79,7 @@ func (r *workerRunner) adopt(ctx context.Context, workers []*process.Process, se
 		for _, ln := range lns {
 			if r.listener == nil && sameAddr(ln.Addr(), settings) {
 				r.listener = ln
+				control.ReopenPort(ln)
 			} else {
 				ln.Close()
 			}
@@ -193,6 +194,8 @@ func (r *workerRunner) port() int {
 	}
 	return 0
 }
+
+func (r *workerRunner) closePort() { control.ClosePort(r.listener, systemd.MayKeep()) }
 
 func (r *workerRunner) close() {
 	if r.listener != nil {

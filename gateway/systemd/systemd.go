@@ -79,6 +79,9 @@ func Keep(ln net.Listener) {
 	}
 }
 
+// MayKeep reports whether the process has a service manager, which may have stored the socket of Keep.
+func MayKeep() bool { return os.Getenv("NOTIFY_SOCKET") != "" }
+
 func forget() { Notify("FDSTOREREMOVE=1\nFDNAME=" + socketName) }
 
 func boundTo(ln net.Listener, addr string) bool {

@@ -138,7 +138,7 @@ func run(ctx context.Context, l control.Launch, log *slog.Logger, set *metrics.S
 	case <-ctx.Done():
 		// A signal to the whole group, mostly: the agent has it as well, and is
 		// about to say the same.
-		limit = w.serveOn(time.Duration(l.DrainDelaySeconds * float64(time.Second)))
+		limit = w.serveOn(time.Duration(l.DrainDelaySeconds*float64(time.Second)) + agentLag)
 	}
 	log.Info("worker is stopping", "limit", limit)
 	sctx, scancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
@@ -162,6 +162,10 @@ func (w *worker) shortenStop(stopping context.Context, end func()) {
 		}
 	}
 }
+
+// agentLag is how much later than its drain delay an agent may say stop, because it reports first. Until then it holds the
+// port open, so the worker must go on accepting.
+const agentLag = 3 * time.Second
 
 // serveOn serves, not ready, until the delay is over or the agent says stop,
 // and returns how long the end may take.
