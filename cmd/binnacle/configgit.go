@@ -16,6 +16,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/etag"
 	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
@@ -44,7 +45,7 @@ For a flexible configuration it writes the rendered text, or with --sources the 
 					}
 					return conn.done(cmd, result{"dir": dir, "files": slices.Sorted(maps.Keys(sources.Files)), "env": slices.Sorted(maps.Keys(sources.Env))}, "")
 				}
-				text, etag, err := c.GroupConfig(ctx, group, revision)
+				text, tag, err := c.GroupConfig(ctx, group, revision)
 				if err != nil {
 					return err
 				}
@@ -54,7 +55,7 @@ For a flexible configuration it writes the rendered text, or with --sources the 
 				if err := os.WriteFile(args[0], text, 0o600); err != nil { // a file that exists keeps its mode
 					return err
 				}
-				return conn.done(cmd, result{"file": args[0], "group": group, "etag": etag}, "wrote revision %s of group %s to %s\n", strings.Trim(etag, `W/"`), group, args[0])
+				return conn.done(cmd, result{"file": args[0], "group": group, "etag": tag}, "wrote revision %s of group %s to %s\n", etag.Parse(tag)[0], group, args[0])
 			})
 		},
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -19,11 +20,15 @@ func Of(content ...any) string {
 	return fmt.Sprintf("%.6x", sha256.Sum256(text))
 }
 
-// Parse returns the versions in a header such as If-Match. It takes weak tags too, because proxies that compress make
-// them so.
+// encodings matches what Caddy and Apache append to the tag of a response that they compress. No version ends so.
+var encodings = regexp.MustCompile(`(-(gzip|zstd|br|deflate))+$`)
+
+// Parse returns the versions in a header such as If-Match. It undoes what proxies that compress do to a tag: they make
+// it weak, or append the encoding.
 func Parse(header string) (versions []string) {
 	for tag := range strings.SplitSeq(header, ",") {
-		versions = append(versions, strings.Trim(strings.TrimPrefix(strings.TrimSpace(tag), "W/"), `"`))
+		version := strings.Trim(strings.TrimPrefix(strings.TrimSpace(tag), "W/"), `"`)
+		versions = append(versions, encodings.ReplaceAllString(version, ""))
 	}
 	return versions
 }
