@@ -35,23 +35,13 @@ then 1, but the change is stored, and such nodes get it as soon as they can.`
 func newRevocation(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{Use: "revocation", Short: "Revoke the JWTs of clients on all nodes of a group"}
 	group := cmd.PersistentFlags().String("group", string(binnacle.DefaultGroup), "the `GROUP` whose nodes refuse the tokens")
-	cmd.AddCommand(newRevocationAdd(conn, group), newRevocationList(conn, group), newRevocationReview(conn, group), &cobra.Command{
-		Use: "lift CLAIM VALUE", Short: "Undo a revocation", Args: exactArgs(2),
-		Long:    "Lift accepts tokens with this value again.\n\n" + confirmHelp,
-		Example: "  binnacle revocation lift sub alice",
-		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
-			change, err := c.LiftRevocation(ctx, binnacle.Group(*group), args[0], args[1], confirmWait)
-			if err != nil {
-				return err
-			}
-			return conn.printChange(cmd, "lifted", change)
-		}),
-	})
+	cmd.AddCommand(newRevocationAdd(conn, group), newRevocationList(conn, group), newRevocationReview(conn, group), newRevocationLift(conn, group))
 	return cmd
 }
 
 func newRevocationAdd(conn *connection, group *string) *cobra.Command {
-	var valuesFile, column, jwtFile string
+	var file valuesFile
+	var jwtFile string
 	var life time.Duration
 	cmd := &cobra.Command{
 		Use: "add CLAIM [VALUE...]", Short: "Revoke all tokens whose claim has one of the values", Args: cobra.ArbitraryArgs,
@@ -65,23 +55,12 @@ The revocation must last until those tokens have expired: give --expires-in, or 
   binnacle revocation add sub --from-file users.csv --column user_id --expires-in 24h
   binnacle revocation add jti --jwt stolen.jwt`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if len(args) == 0 || len(args) == 1 && valuesFile == "" && jwtFile == "" {
+			if len(args) == 0 || len(args) == 1 && file.name == "" && jwtFile == "" {
 				return usageError{fmt.Errorf("want a claim and its values, --from-file or --jwt (see '%s --help')", cmd.CommandPath())}
 			}
-			r := api.NewRevocations{Claim: args[0], Values: args[1:], ExpiresIn: life.Seconds()}
-			if column != "" && valuesFile == "" {
-				return usageError{errors.New("--column requires --from-file")}
-			}
-			if valuesFile != "" {
-				text, err := readText(cmd, valuesFile)
-				if err != nil {
-					return err
-				}
-				values, err := valuesOf(text, column)
-				if err != nil {
-					return usageError{fmt.Errorf("%s: %w", valuesFile, err)}
-				}
-				r.Values = append(r.Values, values...)
+			r := api.NewRevocations{Claim: args[0], ExpiresIn: life.Seconds()}
+			if r.Values, err = file.appendTo(cmd, args[1:]); err != nil {
+				return err
 			}
 			if jwtFile != "" {
 				if len(r.Values) > 0 {
@@ -107,8 +86,7 @@ The revocation must last until those tokens have expired: give --expires-in, or 
 	}
 	f := cmd.Flags()
 	f.DurationVar(&life, "expires-in", 0, "how long the revocation lasts (`DURATION`); it must outlast the tokens that it revokes")
-	f.StringVar(&valuesFile, "from-file", "", "`FILE` with one value per line; - is standard input")
-	f.StringVar(&column, "column", "", "read --from-file as CSV, and take the `COLUMN` with this name in the first row, or with this number from 1")
+	file.register(f)
 	f.StringVar(&jwtFile, "jwt", "", "`FILE` with one whole token per line, from which value and expiry are read; - is standard input")
 	return cmd
 }
