@@ -71,7 +71,7 @@ func accept(findings []Finding, all []Acceptance) (unmatched []string) {
 		case f.Level == Note && !canFailDeploy:
 		case isCovered:
 			f.Level = Accepted
-		case f.Kind == kindBroken, hasSlip[f.Subject]:
+		case f.Kind == kindBroken && !f.mayBeMeant, hasSlip[f.Subject]:
 		case f.Kind == api.ImpactEndpointRemoved:
 			f.Accept = f.Subject
 		default:

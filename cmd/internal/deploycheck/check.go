@@ -59,6 +59,8 @@ type Finding struct {
 	topic  string
 	// isSlip says that nobody means the finding, although it is a note.
 	isSlip bool
+	// mayBeMeant is that of mistakes.Mistake.
+	mayBeMeant bool
 }
 
 // A Report is the result of a check.

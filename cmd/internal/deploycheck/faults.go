@@ -12,7 +12,7 @@ import (
 // This file reports the mistakes of the new file, whatever the traffic is.
 
 const (
-	// kindBroken is the kind of what cannot work. Nobody means that, so the output advises no flag for it.
+	// kindBroken is the kind of what cannot work. Hardly anybody means that, so the output rarely advises a flag for it.
 	kindBroken = "broken"
 	// kindPitfall is the kind of the other mistakes, which are notes.
 	kindPitfall = "pitfall"
@@ -47,7 +47,7 @@ func (c *check) faults() (found []Finding) {
 		if m.Endpoint != nil {
 			finding = about(m.Endpoint.Name, level, kind, p)
 		}
-		finding.isSlip = m.Grade == mistakes.Suspect
+		finding.isSlip, finding.mayBeMeant = m.Grade == mistakes.Suspect, m.MayBeMeant
 		if !isSaid[finding.Text] {
 			isSaid[finding.Text] = true
 			found = append(found, finding)

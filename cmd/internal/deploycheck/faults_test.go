@@ -218,3 +218,14 @@ func TestStandardInputKeepsItsByteOrderMark(t *testing.T) {
 		}
 	}
 }
+
+func TestAnIssuerThatMovesCanBeAccepted(t *testing.T) {
+	withIssuer := func(issuer string) *File {
+		block := `"extra_config": {"auth/validator": {"alg": "RS256", "jwk_url": "https://id.test", "issuer": "` + issuer + `"}},`
+		return mustRead(t, withBackend(block, ""))
+	}
+	r := Check(Input{Old: withIssuer("http://id:8080"), New: withIssuer("https://id.test"), Gateway: effective.Community, MinDays: 7})
+	if found := faultsIn(r, Harm); len(found) != 1 || found[0].Accept != "broken:GET /a" {
+		t.Errorf("got %+v; want one fault, with the flag that accepts it", found)
+	}
+}

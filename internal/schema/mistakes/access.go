@@ -6,8 +6,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/schema/blocks"
 	"github.com/binnacle-project/binnacle/internal/schema/effective"
 	"github.com/binnacle-project/binnacle/internal/schema/effective/changes"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // This file finds the validators and the limits that refuse every request, or that check less than they seem to.
@@ -26,6 +28,29 @@ func (f *finder) tokens(e *effective.Endpoint) {
 	}
 	if why := e.SignerFault(); why != "" {
 		refusesAll(effective.SignerBlock, why)
+	}
+}
+
+// idleAuthenticators finds the credentials of the service that no endpoint asks for.
+func (f *finder) idleAuthenticators() {
+	for _, b := range blocks.All() {
+		asks := func(e *effective.Endpoint) bool { return e.Blocks[b.Name] != nil }
+		isIdle := b.Credential != "" && b.Name != effective.ValidatorBlock && f.File.Blocks[b.Name] != nil
+		if isIdle && len(f.File.Endpoints) > 0 && !slices.ContainsFunc(f.File.Endpoints, asks) {
+			const text = "%s protects nothing, because no endpoint asks for it; add that block to each endpoint that needs it"
+			f.say(Suspect, nil, f.File.PointerTo(b.Name), text, b.Name)
+		}
+	}
+}
+
+// unknownValidatorKeys finds the settings that KrakenD skips without a word. binnacle-gateway names them itself.
+func (f *finder) unknownValidatorKeys(e *effective.Endpoint) {
+	known := shapes()["endpoint_extra"].Properties[effective.ValidatorBlock]
+	for _, key := range slices.Sorted(maps.Keys(settingsOf(e.Settings, effective.ValidatorBlock))) {
+		if known.Properties[strings.ToLower(key)] == nil && !blocks.IsComment(key) {
+			pointer := e.PointerTo(effective.ValidatorBlock) + "/" + krakendfile.EscapePointer(key)
+			f.say(Advice, e, pointer, "%s has no setting %.40q, so KrakenD ignores it; check its spelling", effective.ValidatorBlock, key)
+		}
 	}
 }
 

@@ -11,9 +11,13 @@ import (
 // This file finds the validators that no token can pass which passes the running file. Keys from another place
 // mean another provider, whose tokens the files do not show.
 
+// otherIssuer is also what a file shows if its provider moves to another public address.
+const otherIssuer = "the issuer has changed, and the keys have not"
+
 func (f *finder) lockouts(e *effective.Endpoint) {
 	if why := f.whyLockedOut(e); why != "" {
-		f.say(Broken, e, e.PointerTo(effective.ValidatorBlock), "each token that passes today is refused, because %s", why)
+		m := f.say(Broken, e, e.PointerTo(effective.ValidatorBlock), "each token that passes today is refused, because %s", why)
+		m.MayBeMeant = why == otherIssuer
 	}
 }
 
@@ -33,7 +37,7 @@ func (f *finder) whyLockedOut(e *effective.Endpoint) string {
 	case differs(was.Algorithm, is.Algorithm):
 		return "alg has changed, and the keys have not"
 	case len(before) > 0 && len(after) > 0 && differs(before[0], after[0]):
-		return "the issuer has changed, and the keys have not"
+		return otherIssuer
 	}
 	for i, demand := range is.Demands {
 		if isRespelt(was.Demands[i], demand) {

@@ -38,6 +38,8 @@ type Mistake struct {
 	Placeholder string
 	// IsHabit says that files repeat the mistake at many endpoints, so that only its first place is given.
 	IsHabit bool
+	// MayBeMeant says that a change outside the file can make it right.
+	MayBeMeant bool
 
 	// what tells mistakes with one sentence apart. It can hold values of the file, and is never shown.
 	what string
@@ -85,9 +87,11 @@ var rules = []rule{
 	{holdsFor: krakend, service: (*finder).periods},
 	{holdsFor: all, service: (*finder).serviceLimits},
 	{holdsFor: all, service: (*finder).origins},
+	{holdsFor: all, service: (*finder).idleAuthenticators},
 	{holdsFor: krakend, service: (*finder).telemetry},
 	{holdsFor: krakend, service: (*finder).wrongTypes},
 	{holdsFor: all, endpoint: (*finder).tokens},
+	{holdsFor: krakend, endpoint: (*finder).unknownValidatorKeys},
 	{holdsFor: all, endpoint: (*finder).claims},
 	{holdsFor: all, endpoint: (*finder).lockouts},
 	{holdsFor: all, endpoint: (*finder).conditions},

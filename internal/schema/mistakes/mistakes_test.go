@@ -67,6 +67,8 @@ func TestFind(t *testing.T) {
 		{`"roles": ["a"]`, `"roles": ["A"]`, all, mistakes.Broken, "only in case"},
 		{`"roles": ["a"]`, `"roles": ["b"]`, nil, 0, ""},
 		{`"https://a.test"`, `"https://a.test/"`, all, mistakes.Broken, "the issuer has changed"},
+		{`"alg": "RS256"`, `"alg": "RS256", "cookie_name": "session"`, krakend, mistakes.Advice, `no setting "cookie_name"`},
+		{`"router": {`, `"auth/api-keys": {"keys": []}, "router": {`, []effective.Gateway{effective.Enterprise, effective.Binnacle}, mistakes.Suspect, "protects nothing"},
 		{`"RS256"`, `"ES256"`, all, mistakes.Broken, "alg has changed"},
 		{`"RS256", "jwk_url": "https://id.test", "issuer": "https://a.test"`, `"ES256", "jwk_url": "https://b.test", "issuer": "https://b.test"`, nil, 0, ""},
 		{`/loans?id={id}`, `/loans/:id`, all, mistakes.Broken, "malformed"},

@@ -48,10 +48,8 @@ func AdviseOnAddresses(s *module.Survey, path, key string) {
 	r := routerblock.Of(s.Config.ExtraConfig)
 	restsOnDefault := r.UsesDefaultProxies() || isForwardedFor(key) && len(r.TrustedProxies) == 0
 	switch {
-	case key != "" && !isForwardedFor(key):
-		if s.First("addresses") {
-			s.Advise(path+"/key", "the first address in this header names the client, so clients can avoid the limit unless a proxy replaces the header; remove key, and set trusted_proxies and remote_ip_headers in the router block")
-		}
+	case key != "" && !isForwardedFor(key): // Each such limit needs a repair of its own.
+		s.Advise(path+"/key", "the first address in this header names the client, so clients can avoid the limit unless a proxy replaces the header; remove key, and set trusted_proxies and remote_ip_headers in the router block")
 	case restsOnDefault && s.First("addresses"):
 		s.Advise(path+"/strategy", "without trusted_proxies, this limit believes X-Forwarded-For from private addresses only, so the clients of a CDN or another public proxy share one limit; list your proxies in trusted_proxies of the router block, or set forwarded_by_client_ip to false if there are none")
 	case key != "" && s.First("addresses"):

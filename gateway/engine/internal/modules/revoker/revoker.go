@@ -115,6 +115,9 @@ func newRejecter(env *module.Env) *revokerconfig.Rejecter {
 		env.Fault(path, "%v", err)
 		return nil
 	}
+	if ip := net.ParseIP(env.Config.Address); c.Port != 0 && !ip.IsLoopback() {
+		env.Advise(path+"/port", "this port has no authentication, so anybody who reaches it can revoke tokens; keep clients away from it, or remove it and use `binnacle revocation add`")
+	}
 	r, _, ok := module.Claim(env, func() (*revoker, func()) {
 		return openRevoker(c.Config, env.Config.Address, env.Credentials, env.Log)
 	}, c.Config, env.Config.Address)
