@@ -260,6 +260,8 @@ type CreatedAPIKey struct {
 	APIKey
 	Secret   string   `json:"secret"`
 	Coverage Coverage `json:"coverage"`
+	// ProtectsNothing is set if no endpoint that the group serves asks for a key.
+	ProtectsNothing bool `json:"protects_nothing,omitempty"`
 }
 
 // APIKeyRevocation is the body of POST /v1/groups/{group}/api-keys/revoke. It identifies a

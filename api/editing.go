@@ -113,6 +113,8 @@ type Edited struct {
 	ImpactList
 	// Drafts lists the revisions that were stored without a rollout and that the edit carries, oldest first.
 	Drafts []Draft `json:"drafts,omitempty"`
+	// Drops lists the protections of the current revision that the result lacks, and that no node has yet.
+	Drops []Impact `json:"drops,omitempty"`
 	// Diff compares what the group should run with the result.
 	Diff *Diff `json:"diff,omitempty"`
 	// Rollout brings the edit to the nodes, together with others of the same time.

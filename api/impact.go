@@ -32,6 +32,8 @@ const (
 	ImpactCORSAccessLost = "cors_access_lost"
 	// ImpactTimeoutExceeded means that recent requests took longer than a new timeout allows.
 	ImpactTimeoutExceeded = "timeout_exceeded"
+	// ImpactWebSocketsClosed means that nodes replace their workers, which closes the open WebSockets.
+	ImpactWebSocketsClosed = "websockets_closed"
 	// ImpactOtherGroup means that the file's cluster block names another group.
 	ImpactOtherGroup = "other_group"
 )

@@ -234,6 +234,8 @@ type Status struct {
 	// that runs only because it is older than the rule.
 	Exemption string `json:"exemption,omitempty"`
 	ProxyStatus
+	// OwnProtections are those of the node's own file. It is nil unless the node runs that file and can read it.
+	OwnProtections *Protections `json:"own_protections,omitempty"`
 	// Kept says why the node keeps a revision that its plan does not name, if it does.
 	Kept string `json:"kept,omitempty"`
 	// Unsaved is the error of a write to the state folder that has failed since UnsavedSince.

@@ -32,7 +32,7 @@ type Revision struct {
 	// State is set only in the list of a group's revisions.
 	State RevisionState `json:"state,omitempty"`
 	// LeftOutBy names what has left the revision out, such as "the rollback r4 by ann". Base is the revision from which
-	// its own change leads. Both are set only in that list, for a draft that is left out.
+	// its own change leads. Both are set only in that list, for a revision that waits to be applied again.
 	LeftOutBy string            `json:"left_out_by,omitempty"`
 	Base      binnacle.Revision `json:"base,omitempty"`
 }
@@ -115,6 +115,9 @@ type CreatedRevision struct {
 	// LeftOut lists the drafts whose changes the file lacks, oldest first. A push for a rollout leaves
 	// them out once that is accepted.
 	LeftOut []LeftOutDraft `json:"left_out,omitempty"`
+	// Undoes lists the changes by others that the group runs, and that a rollout of the file takes off the nodes.
+	// A push for a rollout leaves that to the rollout.
+	Undoes []LeftOutDraft `json:"undoes,omitempty"`
 	// ImpactList compares it with what the group should run. A dry run has none.
 	ImpactList
 }

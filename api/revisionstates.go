@@ -41,17 +41,25 @@ type Draft struct {
 	Message  string            `json:"message,omitempty"`
 	// Harms lists its effects that need consent, and that the edit keeps. Each begins with a verb.
 	Harms []string `json:"harms,omitempty"`
+	// Undone is set if the result of the edit lacks all or part of its change.
+	Undone bool `json:"undone,omitempty"`
 	// Blocks is set if the group refuses a rollout of the edit for those harms, whatever its consent.
 	Blocks bool `json:"blocks,omitempty"`
 }
 
-// LeftOutDraft is a draft whose change the current revision of its group lacks after a push, a rollout or a rollback.
+// LeftOutDraft is a revision whose change its group lacks after a push, a rollout or a rollback.
 type LeftOutDraft struct {
 	Revision binnacle.Revision `json:"revision"`
 	Author   string            `json:"author,omitempty"`
 	Message  string            `json:"message,omitempty"`
-	// Own is set in the response to a push if the caller is the draft's author.
+	// Own is set in the response to a push, and in a RolloutPlan, if the caller is its author.
 	Own bool `json:"own,omitempty"`
+	// Live is set if it was no draft, because a rollout has brought it to the nodes.
+	Live bool `json:"live,omitempty"`
+	// Base is the revision from which its own change leads.
+	Base binnacle.Revision `json:"base,omitempty"`
+	// Loses names a protection that only this draft has. It says what a change without the draft does, and begins with a verb.
+	Loses string `json:"loses,omitempty"`
 }
 
 // ProblemOtherRevision is the Type of the Problem that refuses a rollout which would replace another revision than NewRollout.From.
@@ -80,6 +88,8 @@ type RollbackPlan struct {
 	Refusals *[]NodeRefusal `json:"refusals,omitempty"`
 	// LeftOut lists the drafts that it would leave out, oldest first.
 	LeftOut *[]LeftOutDraft `json:"left_out,omitempty"`
+	// Undoes lists the changes that it would take off the nodes, oldest first.
+	Undoes *[]LeftOutDraft `json:"undoes,omitempty"`
 }
 
 // NodeRefusal says why a node could not run a revision.

@@ -10,7 +10,7 @@ import (
 // set.
 type NewRollout struct {
 	Revision binnacle.Revision `json:"revision"`
-	// Strategy is "all" or "steps"; empty means "all".
+	// Strategy is "all" or "steps". Empty means "steps", unless an AtOnceReason holds.
 	Strategy string `json:"strategy"`
 	// Steps of strategy "steps"; empty means the default: one node, 10 %, 50 %
 	// and all, each with a bake of two minutes, except for steps that add no node.
@@ -24,9 +24,9 @@ type NewRollout struct {
 	// Expect lists intended effects of the revision, such as "rate_limit" or
 	// ExpectAuthentication. They do not fail the rollout.
 	Expect []string `json:"expect,omitempty"`
-	// Accept gives consent to lose protections or checks. An item is the Kind of an Impact, or KIND:SUBJECT for one of them.
+	// Accept gives consent to some effects, such as a lost protection. An item is the Kind of an Impact, or KIND:SUBJECT for one of them.
 	Accept []string `json:"accept,omitempty"`
-	// Consent accepts all such losses, and in a group that requires previews also what the revision's preview has found.
+	// Consent accepts all such effects, and in a group that requires previews also what the revision's preview has found.
 	Consent bool `json:"consent,omitempty"`
 	// SkipPreview is a reason for rolling out without a required preview. The audit log keeps it.
 	SkipPreview string `json:"skip_preview,omitempty"`
@@ -133,6 +133,12 @@ type Rollout struct {
 	// WayBack is set if it has the content that a rollback would have chosen. Responses with the status 401
 	// or 403 then do not fail it, and the revision that it leaves counts as rolled back.
 	WayBack bool `json:"way_back,omitempty"`
+	// AtOnce says why the manager has chosen the strategy "all".
+	AtOnce AtOnceReason `json:"at_once,omitempty"`
+	// Unreached is set while it runs, no node has its revision, and all nodes are away.
+	Unreached bool `json:"unreached,omitempty"`
+	// Undoes lists the changes by others that the group ran, and that it takes off the nodes, oldest first.
+	Undoes []LeftOutDraft `json:"undoes,omitempty"`
 	// LeftOut lists the drafts that its start, abort or failure has left out, until they are applied again or
 	// dropped. The list of rollouts lacks it.
 	LeftOut []LeftOutDraft `json:"left_out,omitempty"`

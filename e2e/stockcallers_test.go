@@ -116,18 +116,25 @@ func (l *callerLab) startGateway() (address string) {
 }
 
 func (l *callerLab) startBalancer(nginx, gateway string) {
-	l.front = fmt.Sprint("127.0.0.1:", testkit.FreePorts(l.t, 1)[0])
-	file := filepath.Join(l.dir, "nginx.conf")
+	l.front = l.startNginx(nginx, "", "proxy_pass http://"+gateway+"; proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for;")
+}
+
+// startNginx runs nginx with some directives for its http block and for its only location, and returns its address.
+func (c *cluster) startNginx(nginx, shared, location string) string {
+	front := fmt.Sprint("127.0.0.1:", testkit.FreePorts(c.t, 1)[0])
+	file := filepath.Join(c.dir, "nginx.conf")
 	conf := fmt.Sprintf(`daemon off; master_process off; pid %[1]s/nginx.pid; error_log stderr; events {}
 		http {
 			access_log off; client_body_temp_path %[1]s; proxy_temp_path %[1]s; fastcgi_temp_path %[1]s; uwsgi_temp_path %[1]s; scgi_temp_path %[1]s;
-			server { listen %[2]s; location / { proxy_pass http://%[3]s; proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for; } }
-		}`, l.dir, l.front, gateway)
+			%[3]s
+			server { listen %[2]s; location / { %[4]s } }
+		}`, c.dir, front, shared, location)
 	if err := os.WriteFile(file, []byte(conf), 0o600); err != nil {
-		l.t.Fatal(err)
+		c.t.Fatal(err)
 	}
-	startCommand(l.t, "nginx", nginx, "-p", l.dir, "-c", file)
-	testkit.WaitFor(l.t, "nginx listens", listens(l.front))
+	startCommand(c.t, "nginx", nginx, "-p", c.dir, "-c", file)
+	testkit.WaitFor(c.t, "nginx listens", listens(front))
+	return front
 }
 
 // visit makes a request of a user, who also claims another name and another address.

@@ -38,6 +38,8 @@ func TestTwoPeopleChangeAGroup(t *testing.T) {
 	p.mergeTwice()
 	p.pushInATerminal()
 	p.steerBesideAnn()
+	p.mergeAProtection()
+	p.goBackOverAnn()
 }
 
 // annAdds has Ann save a new endpoint without a rollout.
@@ -218,4 +220,63 @@ func (p pair) steerBesideAnn() {
 	p.c.shell(0, "by ann again", fmt.Sprint("binnacle config apply ", first))
 	p.wantStored("/one", "-/two", "-/late")
 	p.calm("aborting")
+}
+
+// mergeAProtection has both set a timeout, while Ann also requires a key.
+func (p pair) mergeAProtection() {
+	p.open(p.c.base + "/config/default/endpoints")
+	p.click("endpoint-row-GET /search")
+	p.typeInto("field-timeout", "8s")
+	body := []byte(`{"timeout": "9s", "extra_config": {"auth/api-keys": {}}, "backend": [{"url_pattern": "/search"}]}`)
+	n := must(p.ann.PutEndpoint(p.t.Context(), "default", "GET", "/search", body, api.EditOptions{})).Number
+	p.click("merge")
+	p.click("keep-mine")
+	const keyBox = `document.querySelector('[data-testid="toggle-auth/api-keys"]')`
+	p.wait("the key check is merged", keyBox+".checked")
+
+	p.click("toggle-auth/api-keys")
+	p.click("review")
+	p.wait("the review says what it lacks", shows("carried-drafts", fmt.Sprintf("lacks all or part of revision %d by ann", n)))
+	p.wait("the loss needs consent", shows("drops", "auth/api-keys")+` && document.querySelector('[data-testid="keep"]').disabled`)
+	p.accessible("the question about a protection")
+	p.click("agree-drops")
+	p.wait("it can be saved", `!document.querySelector('[data-testid="keep"]').disabled`)
+
+	p.click("toggle-auth/api-keys")
+	p.click("review")
+	p.wait("nothing is dropped", shows("review-panel", "8s")+" && !"+shows("drops", ""))
+	p.click("keep")
+	p.wait("the draft is a revision", `location.pathname.endsWith('/endpoints')`)
+	p.wantStored("8s", "auth/api-keys", "-9s")
+	p.calm("merging a protection")
+}
+
+// goBackOverAnn keeps the form of one revision open while Ann rolls out a later one.
+func (p pair) goBackOverAnn() {
+	ctx := p.t.Context()
+	mine := must(p.c.client.PatchConfig(ctx, "default", []byte(`{"name": "older"}`), api.EditOptions{})).Number
+	p.open(fmt.Sprintf("%s/config/default?rollout=%d", p.c.base, mine))
+	const start = `document.querySelector('[data-testid="start-rollout"]')`
+	p.wait("the form is ready", start+"?.disabled === false")
+	live := p.annAdds("/live")
+	ro := must(p.ann.StartRollout(ctx, "default", api.NewRollout{Revision: live, Strategy: "all", Consent: true}))
+	p.wait("the form stops", shows("rollout-outdated", fmt.Sprintf("ann has rolled out revision %d since", live))+" && "+start+".disabled")
+	p.accessible("the outdated form")
+	p.c.must("rollout", "watch", ro.ID)
+	draft := p.annAdds("/draft")
+
+	terminal := fmt.Sprintf(`echo n | CI= script -qec 'binnacle rollout start %d --skip-preview=test' /dev/null`, mine)
+	p.c.shell(3, fmt.Sprintf("would undo revision %d, a live change by ann", live), terminal)
+	p.click("compare-again")
+	p.wait("the draft is named", shows("left-out", fmt.Sprintf("Revision %d by ann (set GET /draft) will be left out", draft)))
+	p.click("start-rollout")
+	p.endPreview()
+	p.confirm(fmt.Sprintf("Revision %d by ann (set GET /live) will be taken off the gateways", live))
+	p.wait("the rollout names the change", shows("undoes", "by ann (set GET /live) is undone"))
+
+	p.open(p.c.base + "/config/default")
+	p.click(fmt.Sprint("apply-", live))
+	p.wait("it is applied", shows("drafts", "has the change again"))
+	p.wantStored("/live", "older", "-/draft")
+	p.calm("going back over a change")
 }

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"syscall"
 	"time"
@@ -31,7 +32,8 @@ func (m members) Unpolled(g binnacle.Group) int { return m.registry.Unpolled(g) 
 
 func (m members) HasLeft(id binnacle.NodeID) bool {
 	n, ok := m.registry.Get(id, time.Now())
-	return ok && n.State == api.Left
+	lacksLease := func(c api.Condition) bool { return c.Kind == api.CondLeaseEnded } // Such a node still serves.
+	return ok && n.State == api.Left && !slices.ContainsFunc(n.Conditions, lacksLease)
 }
 
 func (m members) NodeName(id binnacle.NodeID) string {

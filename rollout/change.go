@@ -170,43 +170,51 @@ func (c *change) moveCurrent(was api.RolloutState, rec rolloutRecord) {
 	if was == api.RolloutRollingBack || rec.Strategy == StrategyRestart {
 		return
 	}
-	set := func(n binnacle.Revision) {
+	set := func(group *groupRecord, n binnacle.Revision) {
 		move := currentMove{by: describeChange(&rec), rollout: rec.ID, endangered: c.unfinishedWorkLocked(rec.Group)}
-		c.editGroup(rec.Group, func(group *groupRecord) {
-			group.Current = n
-			c.noteMove(rec.Group, group, move)
-		})
+		group.Current = n
+		c.noteMove(rec.Group, group, move)
 	}
 	switch rec.State {
 	case api.RolloutRunning:
-		if was == api.RolloutRunning || was == api.RolloutPaused || !rec.GathersUntil.IsZero() {
+		if was == api.RolloutRunning || was == api.RolloutPaused || was == api.RolloutCompleted {
 			return
 		}
-		keeps := c.keepsEdits(rec)
-		if !keeps {
-			set(rec.To)
+		gathers := !rec.GathersUntil.IsZero()
+		keeps := gathers || c.keepsEditsLocked(rec)
+		c.editGroup(rec.Group, func(group *groupRecord) {
+			if !keeps {
+				set(group, rec.To)
+			}
+			group.listUndone(&rec)
+		})
+		if gathers {
+			return
 		}
 		c.endGathering(rec.Group, api.RolloutSuperseded, "superseded by "+rec.ID, func(to binnacle.Revision) bool { return !keeps || to <= rec.To })
 	case api.RolloutRollingBack, api.RolloutFailed, api.RolloutAborted:
 		// A rollout can fail on some nodes while its group keeps the revision. The group
 		// may still go back later, when the rollout has failed already.
 		if goesBack := c.desired != nil && c.desired.Number != rec.To; goesBack && was != api.RolloutQueued {
-			set(cmp.Or(c.desired.Number, c.lastPushLocked(rec.Group)))
+			c.editGroup(rec.Group, func(group *groupRecord) {
+				group.unlistUndone(&rec, c.desired.Number)
+				set(group, cmp.Or(c.desired.Number, c.lastPushLocked(rec.Group)))
+			})
 			reason := fmt.Sprintf("its edits are based on revision %d, which %s rolled back", rec.To, rec.ID)
 			c.endGathering(rec.Group, api.RolloutAborted, reason, func(binnacle.Revision) bool { return true })
 		}
 	}
 }
 
-// keepsEdits reports whether a rollout that begins leaves the current revision alone.
+// keepsEditsLocked reports whether a rollout that begins leaves the current revision alone.
 // That holds if its target is the running revision, or lies between that and the current
 // one. It does not hold if the rollout removes a later revision from nodes.
-func (c *change) keepsEdits(rec rolloutRecord) bool {
-	old := c.activeLocked(rec.Group)
+func (m *memory) keepsEditsLocked(rec rolloutRecord) bool {
+	old := m.activeLocked(rec.Group)
 	if rec.Rollback || old != nil && old.rec.State != api.RolloutRollingBack && old.rec.To > rec.To {
 		return false
 	}
-	return rec.From == rec.To || rec.From < rec.To && rec.To < c.groupLocked(rec.Group).current()
+	return rec.From == rec.To || rec.From < rec.To && rec.To < m.groupLocked(rec.Group).current()
 }
 
 // lastPushLocked returns the revision that was pushed last, or the oldest one if the

@@ -52,6 +52,9 @@ func (cc *collapseChecker) check(ctx context.Context, r *rollout, at time.Time) 
 		some = measure.Sample(rec.Confirmed)
 	}
 	applied := rec.Started
+	if rec.isLate() {
+		applied = rec.Reached
+	}
 	for _, id := range some {
 		// The node's clock may be wrong, so its time counts only within the rollout.
 		if e := cc.db.nodeLocked(id).ledger.Applied; e != nil && e.Time.After(applied) && e.Time.Before(at) {
@@ -72,6 +75,9 @@ func (cc *collapseChecker) check(ctx context.Context, r *rollout, at time.Time) 
 		BaselineFrom: rec.Started.Add(-collapseBaseline), BaselineTo: rec.Started,
 		Intent: intentOf(rec.Rollout),
 	}
+	if rec.isLate() {
+		rec.moveToArrival(&q)
+	}
 	q.Changes, _ = cc.differ.changes(ctx, rec.Group, rec.From, rec.To)
 	found, err := measure.FindCollapse(ctx, cc.telemetry, q)
 	if err != nil {
@@ -80,8 +86,8 @@ func (cc *collapseChecker) check(ctx context.Context, r *rollout, at time.Time) 
 	if found.Reason != "" {
 		return trafficCheck{Failing: fmt.Sprintf("with revision %d, %s", rec.To, found.Reason)}
 	}
-	// Only programs that restart for a revision report at an interval of their own.
-	undecided := found.Suspected || found.Silent && rec.Guarded
+	// Programs that restart for a revision report at an interval of their own, and a late node may have no clients yet.
+	undecided := found.Suspected || found.Silent && (rec.Guarded || rec.isLate())
 	return trafficCheck{Undecided: undecided && at.Sub(applied) < collapsePatience, Untested: found.Untested, Note: found.Doubt}
 }
 

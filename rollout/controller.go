@@ -44,12 +44,10 @@ func (ct *controller) strategyOf(name string) strategy {
 	return ct.all
 }
 
-// checkRollout returns the record of what r asks for, with its defaults.
-func (ct *controller) checkRollout(g binnacle.Group, r api.NewRollout, author string) (rolloutRecord, error) {
+// recordOf returns the record of a rollout that names its strategy.
+func (ct *controller) recordOf(g binnacle.Group, r api.NewRollout, author string) (rolloutRecord, error) {
 	var steps []api.NewStep
 	switch r.Strategy {
-	case "":
-		r.Strategy = StrategyAll
 	case StrategyAll:
 	case StrategySteps:
 		var err error
@@ -150,6 +148,7 @@ func (ct *controller) begin(c *change, r *rollout, alive []candidate, absent []b
 	if !rec.Rollback && rec.Strategy != StrategyRestart {
 		rec.WayBack = c.isWayBackLocked(g, rec.To, len(alive)+len(absent) > 0)
 	}
+	c.inheritOriginLocked(rec)
 	if len(absent) > 0 {
 		rec.Absent = absent[:min(len(absent), maxAbsent)]
 	}
@@ -183,6 +182,9 @@ func (ct *controller) reconcile(ctx context.Context) {
 	if err := ct.noteLateProofs(ctx); err != nil && ctx.Err() == nil {
 		ct.log.Warn("could not store that nodes serve their revision; retrying", "err", err)
 	}
+	if err := ct.resumeForLateNodes(ctx); err != nil && ctx.Err() == nil {
+		ct.log.Warn("could not resume a rollout for its first nodes; retrying", "err", err)
+	}
 	ct.db.mu.Lock()
 	var under []*rollout
 	for _, r := range ct.db.rollouts {
@@ -204,7 +206,11 @@ func (ct *controller) advanceRollout(ctx context.Context, r *rollout, at time.Ti
 	ct.db.mu.Lock()
 	st, strategy, g := r.rec.State, r.rec.Strategy, r.rec.Group
 	queued := st == api.RolloutQueued
-	free := queued && ct.db.activeLocked(g) == nil && ct.db.queuedLocked(g)[0] == r && !at.Before(r.rec.GathersUntil)
+	ahead := ct.db.blockingLocked(g)
+	if strategy == StrategyRestart { // It brings no revision that could replace that of the active rollout.
+		ahead = ct.db.activeLocked(g)
+	}
+	free := queued && ahead == nil && ct.db.queuedLocked(g)[0] == r && !at.Before(r.rec.GathersUntil)
 	ct.db.mu.Unlock()
 	switch {
 	case queued && !free, st.Ended(): // the failure of an earlier rollout may have just ended it

@@ -83,13 +83,16 @@ func (df *differ) compare(ctx context.Context, g binnacle.Group, from, to binnac
 	at := now()
 	d := api.Diff{Group: g, From: from, To: to, TrafficFrom: at.Add(-trafficFor), TrafficTo: at}
 	old := []byte("{}")
+	var own ownFilesReview
 	if from > 0 {
 		var err error
 		if _, old, err = df.revisions.read(ctx, g, from); err != nil {
 			return d, err
 		}
 	} else {
+		own = df.reviewOwnFiles(g, raw)
 		d.Note = "the nodes run their own files, which the manager cannot read, so everything is shown as added"
+		d.Note = strings.TrimSuffix(d.Note+"; "+own.gap, "; ")
 	}
 	change := configdiff.Of(old, raw)
 	var fault error
@@ -100,6 +103,8 @@ func (df *differ) compare(ctx context.Context, g binnacle.Group, from, to binnac
 		return d, nil
 	}
 	d.ImpactList = df.impacts(ctx, g, change)
+	losses := own.impacts()
+	d.Impacts, d.MoreImpacts = slices.Concat(losses.Impacts, d.Impacts), d.MoreImpacts+losses.MoreImpacts
 	if df.telemetry == nil {
 		d.Note = strings.TrimPrefix(d.Note+"; traffic is not shown, because the manager has no telemetry", "; ")
 		return d, nil

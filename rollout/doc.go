@@ -20,7 +20,8 @@
 //	repairer         handles nodes that drift from their revision or give it up
 //	restorer         takes back the revisions that nodes have served after a restore
 //
-// Every move of a group's current revision notes the drafts that it leaves out (leftout.go).
+// Every move of a group's current revision notes the drafts that it leaves out (leftout.go), and every rollout the live
+// changes that it undoes (undone.go).
 //
 // A strategy decides in a pure function. Its decision is durable before any node sees it.
 package rollout

@@ -95,6 +95,10 @@ func (ed *editor) tryEdit(ctx context.Context, g binnacle.Group, e Edit, asked *
 	if out.Drafts, err = ed.carriedDrafts(ctx, current, d); err != nil {
 		return out, err
 	}
+	if e.Diff || carriesOthers(out.Drafts, e.Author) {
+		ed.markUndone(ctx, current, d, out.Drafts)
+		out.Drops = ed.droppedProtections(ctx, current, d)
+	}
 	markBlocking(out.Drafts, ed.previewer.demandOf(g, d.SHA256))
 	if e.Preview != nil {
 		d.Author = e.Author // also of a draft that changes nothing
@@ -111,6 +115,7 @@ func (ed *editor) tryEdit(ctx context.Context, g binnacle.Group, e Edit, asked *
 		if asked.PreviewWaived, err = ed.previewer.checkRequired(ctx, ed.differ, d.Revision, d.config, *e.Rollout); err != nil {
 			return out, err
 		}
+		asked.Undoes = ed.revisions.undoneBy(ctx, g, current.Number, d.config, e.Author)
 	}
 	out.Revision = d.Revision
 	if !e.DryRun {
@@ -168,7 +173,8 @@ func (ed *editor) storeEdit(ctx context.Context, current Document, d *draft, e E
 	}
 	rec := *asked
 	rec.To = out.Number
-	started, err := ed.db.withLeftOut(ed.controller.preempt(ctx, rec))
+	started, err := ed.controller.preempt(ctx, rec)
+	started, err = ed.differ.withLeftOut(ctx, started, err)
 	out.Rollout = &started
 	return err
 }
@@ -230,7 +236,7 @@ func (ed *editor) gather(c *change, asked rolloutRecord, to binnacle.Revision) *
 	desired := c.groupLocked(asked.Group).desired.Number
 	queue, last := c.queuedLocked(asked.Group), c.activeLocked(asked.Group)
 	reason := "waiting until there have been no edits for 10 seconds"
-	if last != nil {
+	if c.blockingLocked(asked.Group) != nil {
 		reason = "queued behind " + last.rec.ID + "; in an emergency, edit with --skip-queue"
 	}
 	if len(queue) > 0 {
@@ -250,10 +256,13 @@ func (ed *editor) gather(c *change, asked rolloutRecord, to binnacle.Revision) *
 		rec.State, rec.From, rec.To = api.RolloutQueued, desired, to
 		rec.Reason, rec.Expect = reason, union(rec.Expect, asked.Expect)
 		rec.PreviewWaived = asked.PreviewWaived // A preview covers the earlier edits too.
+		if len(asked.Undoes) > 0 {
+			rec.Undoes = asked.Undoes
+		}
 		rec.GathersUntil = at.Add(min(editsPauseFor, editsGatherFor-at.Sub(rec.Started)))
 		if rec.Strategy == StrategyAll { // an edit that asked for gates gets them
 			rec.Strategy, rec.Steps = asked.Strategy, asked.Steps
-			rec.DefaultSteps = asked.DefaultSteps
+			rec.DefaultSteps, rec.AtOnce = asked.DefaultSteps, asked.AtOnce
 		}
 	})
 	if isNew {

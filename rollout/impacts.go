@@ -34,7 +34,7 @@ func (df *differ) impactsOnDesired(ctx context.Context, g binnacle.Group, config
 	}
 	df.db.mu.Unlock()
 	if from == 0 {
-		return api.ImpactList{}
+		return df.reviewOwnFiles(g, config).impacts()
 	}
 	_, old, err := df.revisions.read(ctx, g, from)
 	if err != nil {

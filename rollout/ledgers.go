@@ -53,7 +53,7 @@ func (k *ledgerKeeper) update(ctx context.Context, id binnacle.NodeID, g binnacl
 	}
 	k.reports.Inc()
 	k.planner.register(id, g)
-	name := k.fleet.nodeName(id)
+	name, own := k.fleet.nodeName(id), boundedProtections(st.OwnProtections)
 	k.db.mu.Lock()
 	n := k.db.nodeLocked(id)
 	n.name = name
@@ -77,6 +77,8 @@ func (k *ledgerKeeper) update(ctx context.Context, id binnacle.NodeID, g binnacl
 		RequestsCut: cut,
 		Unavailable: st.Unavailable != "",
 		Refused:     copyRefused(st.Refused),
+
+		OwnProtections: own,
 	}
 	n.reported, n.unstored = true, true
 	if !k.db.kv.Leads() { // the leader gets the same report

@@ -30,6 +30,8 @@ type leftOutRecord struct {
 	By string `json:"by"`
 	// Rollout is the id of the rollout whose start or end has left it out, if one has.
 	Rollout string `json:"rollout,omitempty"`
+	// Live is set if it was no draft; see undone.go.
+	Live bool `json:"live,omitempty"`
 }
 
 // A currentMove is what replaces the current revision of a group.
@@ -179,7 +181,10 @@ func (m *memory) hasBegunLocked(g binnacle.Group, n binnacle.Revision) bool {
 func (m *memory) nameLocked(g binnacle.Group, refs []draftRef, caller string) (named []api.LeftOutDraft) {
 	for _, ref := range refs {
 		if rev := m.revisionLocked(g, ref.Revision); rev != nil {
-			named = append(named, api.LeftOutDraft{Revision: rev.Number, Author: rev.Author, Message: rev.Message, Own: caller != "" && rev.Author == caller})
+			record, _ := m.groupLocked(g).rec.findLeftOut(rev.Number)
+			draft := api.LeftOutDraft{Revision: rev.Number, Base: ref.Base, Author: rev.Author, Message: rev.Message, Live: record.Live}
+			draft.Own = caller != "" && rev.Author == caller
+			named = append(named, draft)
 		}
 	}
 	return named
@@ -201,13 +206,6 @@ func (m *memory) withLeftOutLocked(ro api.Rollout) api.Rollout {
 	return ro
 }
 
-// withLeftOut is withLeftOutLocked for the result of a call.
-func (m *memory) withLeftOut(ro api.Rollout, err error) (api.Rollout, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.withLeftOutLocked(ro), err
-}
-
 // leftOutTroubleLocked returns the line of the status about the drafts that a group has left out, if it has one.
 func (m *memory) leftOutTroubleLocked(g binnacle.Group) (_ api.Trouble, found bool) {
 	list := m.groupLocked(g).rec.leftOut()
@@ -223,11 +221,18 @@ func (m *memory) leftOutTroubleLocked(g binnacle.Group) (_ api.Trouble, found bo
 	}
 	subject := "Revision " + numbers[0]
 	text := fmt.Sprintf("is a draft by %s that was left out by %s", authors[0], list[0].By)
+	isLive := func(record leftOutRecord) bool { return record.Live }
+	if isLive(list[0]) {
+		text = fmt.Sprintf("is a change by %s that was taken off the nodes by %s", authors[0], list[0].By)
+	}
 	if len(numbers) > 1 {
 		for i := range authors {
 			authors[i] = numbers[i] + " by " + authors[i]
 		}
 		subject, text = "Revisions "+listOf(authors), "are drafts that were left out"
+		if slices.ContainsFunc(list, isLive) {
+			text = "are changes that were left out"
+		}
 	}
 	return api.Trouble{
 		Key: "left-out/" + string(g), Severity: api.Info, Group: g, Link: "/config/" + string(g), Since: list[0].Since,

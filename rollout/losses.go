@@ -13,13 +13,20 @@ import (
 
 // Every rollout needs consent to lose a protection or a check, in every group. Only a rollback does not.
 
-// lossesOf returns the protections and checks that config loses of revision n.
+// lossesOf returns the protections and checks that config loses of revision n. 0 stands for the nodes' own files.
 func (df *differ) lossesOf(ctx context.Context, g binnacle.Group, n binnacle.Revision, config []byte) ([]api.Impact, error) {
+	if n == 0 {
+		return df.reviewOwnFiles(g, config).losses, nil
+	}
 	_, left, err := df.revisions.read(ctx, g, n)
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(df.effects(g, configdiff.Of(left, config)), func(i api.Impact) bool { return !findings.IsLoss(i) }), nil
+	return df.lossesBetween(g, left, config), nil
+}
+
+func (df *differ) lossesBetween(g binnacle.Group, before, after []byte) []api.Impact {
+	return slices.DeleteFunc(df.effects(g, configdiff.Of(before, after)), func(i api.Impact) bool { return !findings.IsLoss(i) })
 }
 
 // checkLosses refuses a rollout of config that loses something of a revision that it leaves, unless that is accepted.
@@ -45,8 +52,12 @@ func (df *differ) checkLosses(ctx context.Context, g binnacle.Group, leaves []bi
 		return nil
 	}
 	harm := findings.DescribeLosses(all)
-	p := conflict("group %s needs your consent, because the change from revision %d %s: if that is intended, add %s (accept), or --yes (consent)",
-		g, from, harm, findings.AcceptFlags(all))
+	subject := "its first revision"
+	if from != 0 {
+		subject = "the change from revision " + from.String()
+	}
+	p := conflict("group %s needs your consent, because %s %s: if that is intended, add %s (accept), or --yes (consent)",
+		g, subject, harm, findings.AcceptFlags(all))
 	p.Type = api.ProblemLostProtection
 	p.Losses = all
 	return &consentError{p, harm}

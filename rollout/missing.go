@@ -82,7 +82,7 @@ func (m *memory) waitForLocked(r *rollout, ids []binnacle.NodeID, action string)
 	}
 	reason := fmt.Sprintf("waiting for %s, which node %s%s %s; that is no fault of revision %d, so nothing is rolled back",
 		m.lackedLocked(r, ids[0]), ids[0], andMore(len(ids)-1), words.Agree(len(ids), "lacks", "lack"), r.rec.To)
-	return wait{forValues: reason}
+	return wait{endless: reason}
 }
 
 // neededValues finds references and paths in the text of a configuration. It searches once for each, because most

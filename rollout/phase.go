@@ -12,6 +12,7 @@ import (
 func (r rolloutRecord) view() api.Rollout {
 	out := r.clone().Rollout
 	out.Phase = phaseOf(&out)
+	out.Unreached = out.Unreached && out.State == api.RolloutRunning && len(out.Confirmed) == 0
 	for i, s := range out.Steps {
 		out.Steps[i].Phase = stepPhaseOf(s.State, out.State)
 	}

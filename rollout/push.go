@@ -56,6 +56,9 @@ func (rs *revisionStore) create(ctx context.Context, g binnacle.Group, r api.New
 		created, err = rs.push(ctx, d)
 	}
 	created.Warnings = append(groupWarnings, d.warnings...)
+	if err == nil && (r.DryRun || !r.ForRollout) {
+		created.Undoes = rs.undoneBy(ctx, g, created.Number, d.config, r.Author)
+	}
 	if err == nil && created.Existing && !r.DryRun {
 		created.Warnings = append(created.Warnings, rs.asideWarnings(d, created.Number)...)
 	}

@@ -1,7 +1,6 @@
 package rollout
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -143,15 +142,5 @@ func (rs *revisionStore) includedIn(ctx context.Context, g binnacle.Group, confi
 
 // hasChange reports whether a configuration is known to have the change from one revision to another.
 func (rs *revisionStore) hasChange(ctx context.Context, g binnacle.Group, config []byte, from, to binnacle.Revision) bool {
-	before := []byte("{}")
-	var errBefore error
-	if from != 0 {
-		_, before, errBefore = rs.read(ctx, g, from)
-	}
-	_, after, errAfter := rs.read(ctx, g, to)
-	if errBefore != nil || errAfter != nil {
-		return false
-	}
-	merged, err := rebaseConfig(config, before, after)
-	return err == nil && bytes.Equal(merged, config)
+	return rs.fitOf(ctx, g, config, from, to) == changePresent
 }

@@ -193,6 +193,8 @@ type rolloutRecord struct {
 	Restarted []restarted  `json:"restarted,omitempty"`
 	// HadNoNodes says that no node was alive at its start. Older records lack it.
 	HadNoNodes bool `json:"had_no_nodes,omitempty"`
+	// Reached is when the first node confirmed the revision. Older records lack it.
+	Reached time.Time `json:"reached,omitzero"`
 }
 
 func (r rolloutRecord) clone() rolloutRecord {
@@ -288,6 +290,8 @@ type ledgerRecord struct {
 	// Unavailable and Refused come from those of api.Status.
 	Unavailable bool               `json:"unavailable,omitempty"`
 	Refused     []*api.LedgerEntry `json:"refused,omitempty"`
+	// OwnProtections is that of api.Status.
+	OwnProtections *api.Protections `json:"own_protections,omitempty"`
 }
 
 // occurrence is the last time that something happened on a node.

@@ -3,6 +3,7 @@ package rollout
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -54,7 +55,8 @@ type demand struct {
 	preview, consent bool
 	// waived says why a group that requires previews demands none.
 	waived string
-	// leaves has the revisions whose protections it needs consent to lose, whatever the group requires.
+	// leaves has the revisions whose protections it needs consent to lose, whatever the group requires. 0 stands for
+	// the nodes' own files.
 	leaves []binnacle.Revision
 	// isWayBack says that it needs nothing else.
 	isWayBack bool
@@ -74,6 +76,8 @@ func (pv *previewer) demandOf(g binnacle.Group, sha string) demand {
 	undoesRollouts := desired.SHA256 == sha // those that have yet to complete
 	need := demand{isWayBack: undoesRollouts || back != nil && back.SHA256 == sha}
 	switch {
+	case accepted == 0:
+		need.leaves = []binnacle.Revision{0}
 	case need.isWayBack:
 		need.leaves = leaves
 	case len(leaves) > 0 && accepted != 0: // What the rollouts before it lose has had their consent.
@@ -158,7 +162,7 @@ func (pv *previewer) checkReviewed(ctx context.Context, df *differ, rev api.Revi
 	// A change can carry the harm that the last preview found in other bytes, and the diff need not show it.
 	// That says nothing once the group has moved on.
 	isRecent := !p.Started.Before(desired.Since)
-	lastWasHarmful := isRecent && p.SHA256 != desired.SHA256 && len(findings.Harms(api.Diff{}, p.Verdict)) > 0
+	lastWasHarmful := isRecent && p.SHA256 != desired.SHA256 && p.Verdict == api.PreviewBreaking
 	isCurrent := isRecent && p.SHA256 == rev.SHA256
 	hasPreview := isCurrent && !p.running() && slices.ContainsFunc(p.Nodes, isAble)
 	switch {
@@ -176,8 +180,8 @@ func (pv *previewer) checkReviewed(ctx context.Context, df *differ, rev api.Revi
 	if err != nil {
 		return "", err
 	}
-	d.Impacts = findings.Unaccepted(d.Impacts, asked.Accept)
-	harms := findings.Harms(d, p.Verdict)
+	effects := findings.Unaccepted(findings.NeedingConsent(d), asked.Accept)
+	harms := findings.Harms(effects, p.Verdict)
 	// An earlier preview may have found what the diff does not show.
 	wasRefused := stored != nil && stored.Aside != nil && stored.Aside.Refused
 	// A client answers a refusal with a preview of its own, which replaces the harmful one. The reason stays the same.
@@ -193,6 +197,9 @@ func (pv *previewer) checkReviewed(ctx context.Context, df *differ, rev api.Revi
 		return need.waived, nil
 	}
 	advice := "add --yes (consent)"
+	if len(effects) == len(harms) {
+		advice = fmt.Sprintf("add %s (accept), or --yes (consent)", findings.AcceptFlags(effects))
+	}
 	if findings.LacksLiveCalls(&p.Preview) {
 		advice = "compare the calls that differ with --preview (live_calls), or " + advice
 	}

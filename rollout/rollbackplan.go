@@ -27,6 +27,9 @@ func (s *Service) PlanRollback(g binnacle.Group, from binnacle.Revision) (api.Ro
 		if named := s.db.nameLocked(g, lost, ""); len(named) > 0 {
 			plan.LeftOut = &named
 		}
+		if undone := s.db.undoneByRollbackLocked(plan, ""); len(undone) > 0 && plan.Aborts == "" {
+			plan.Undoes = &undone
+		}
 	}
 	s.db.mu.Unlock()
 	if err != nil || plan.To == 0 {
@@ -35,6 +38,9 @@ func (s *Service) PlanRollback(g binnacle.Group, from binnacle.Revision) (api.Ro
 
 	ctx, cancel := context.WithTimeout(context.Background(), readTargetWithin)
 	defer cancel()
+	if plan.LeftOut != nil {
+		s.differ.noteLosses(ctx, g, *plan.LeftOut)
+	}
 	_, target, _ := s.revisions.read(ctx, g, plan.To) // Without its text, the plan has only what nodes have tried.
 
 	s.db.mu.Lock()

@@ -157,6 +157,7 @@ func (r *rollout) observe(id binnacle.NodeID, n *node) bool {
 	switch is {
 	case answerConfirmed:
 		r.rec.Confirmed = slices.Insert(r.rec.Confirmed, j, id)
+		r.rec.Reached = cmp.Or(r.rec.Reached, now())
 	case answerRefused:
 		if r.rec.Refused == nil {
 			r.rec.Refused = make(map[binnacle.NodeID]string)

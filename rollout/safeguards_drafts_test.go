@@ -47,10 +47,10 @@ func (w *world) storeDraft() {
 // edit rolls an edit out, as --yes does, or --skip-preview with --accept.
 func (w *world) edit() {
 	f, opened := w.nextEdit()
-	asked := &api.NewRollout{SkipPreview: "only my change", Accept: []string{api.ImpactProtectionLost}}
+	asked := &api.NewRollout{Strategy: rollout.StrategyAll, SkipPreview: "only my change", Accept: []string{api.ImpactProtectionLost}}
 	if w.dice.IntN(2) == 0 {
 		w.preview(f.bytes(), api.PreviewFindings{})
-		asked = &api.NewRollout{Consent: true}
+		asked = &api.NewRollout{Strategy: rollout.StrategyAll, Consent: true}
 	}
 	w.tell("edit to %+v, with consent to open %d", f, opened)
 	w.approved[f] = f.open&^(w.desiredFile().open|opened) == 0

@@ -286,10 +286,10 @@ func (w *world) pushFile(f guardedFile, forRollout bool) binnacle.Revision {
 // rollOut starts a rollout as the command line does: it previews once the manager demands that.
 func (w *world) rollOut(n binnacle.Revision, consent bool) (_ api.Rollout, isStarted bool) {
 	ctx := w.t.Context()
-	ro, err := w.StartRollout(ctx, def, api.NewRollout{Revision: n}, "ann")
+	ro, err := w.StartRollout(ctx, def, api.NewRollout{Strategy: rollout.StrategyAll, Revision: n}, "ann")
 	if status(err) == http.StatusConflict {
 		w.preview(w.fileOf(n).bytes(), api.PreviewFindings{})
-		ro, err = w.StartRollout(ctx, def, api.NewRollout{Revision: n, Consent: consent}, "ann")
+		ro, err = w.StartRollout(ctx, def, api.NewRollout{Strategy: rollout.StrategyAll, Revision: n, Consent: consent}, "ann")
 	}
 	if status(err) != http.StatusConflict {
 		w.must(err)

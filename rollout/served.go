@@ -10,7 +10,7 @@ import (
 )
 
 // A rollback leads to what a group has served. Completed rollouts say that, with two exceptions. A restore
-// loses the rollouts since its backup, and a rollout completes unproven if all its nodes are away.
+// loses the rollouts since its backup, and a rollout completes unproven if its group has no nodes.
 
 // servedRecord stands for the lost rollout of a revision that nodes have returned.
 type servedRecord struct {
@@ -112,7 +112,7 @@ func (m *memory) knowsLocked(g binnacle.Group, e *api.LedgerEntry) bool {
 	return e == nil || e.Number == 0 || slices.ContainsFunc(m.groupLocked(g).revisions, isIt)
 }
 
-// isUnproven reports whether a rollout has completed while its nodes were away, and none has served it since.
+// isUnproven reports whether a rollout has completed without nodes, and none has served its revision since.
 func (rec *rolloutRecord) isUnproven() bool {
 	return rec.State == api.RolloutCompleted && len(rec.Confirmed) == 0 && (len(rec.Absent) > 0 || rec.HadNoNodes)
 }

@@ -16,6 +16,7 @@ import (
 // bytes.
 func (s *Service) CreateRevision(ctx context.Context, g binnacle.Group, r api.NewRevision) (api.CreatedRevision, error) {
 	created, err := s.revisions.create(ctx, g, r)
+	s.differ.noteLosses(ctx, g, created.LeftOut)
 	if err != nil || r.DryRun {
 		return created, err
 	}
@@ -38,7 +39,7 @@ func (s *Service) Edit(ctx context.Context, g binnacle.Group, e Edit) (api.Edite
 	}
 	var asked *rolloutRecord
 	if e.Rollout != nil {
-		rec, err := s.controller.checkRollout(g, *e.Rollout, e.Author)
+		rec, err := s.checkRollout(ctx, g, *e.Rollout, e.Author)
 		if err != nil {
 			return api.Edited{}, err
 		}

@@ -18,7 +18,7 @@ func (s *Service) StartRollout(ctx context.Context, g binnacle.Group, r api.NewR
 	if err := s.fleet.checkGroup(g); err != nil {
 		return api.Rollout{}, err
 	}
-	rec, err := s.controller.checkRollout(g, r, author)
+	rec, err := s.checkRollout(ctx, g, r, author)
 	if err != nil {
 		return api.Rollout{}, err
 	}
@@ -36,6 +36,7 @@ func (s *Service) StartRollout(ctx context.Context, g binnacle.Group, r api.NewR
 	if err != nil {
 		return api.Rollout{}, err
 	}
+	rec.Undoes = s.revisions.undoneBy(ctx, g, rev.Number, config, author)
 	s.db.writeMu.Lock()
 	defer s.db.writeMu.Unlock()
 	if err := s.db.checkReplaced(g, r); err != nil {
@@ -45,7 +46,8 @@ func (s *Service) StartRollout(ctx context.Context, g binnacle.Group, r api.NewR
 		return api.Rollout{}, err
 	}
 	rec.SafeOrigin = s.safeOriginOf(ctx, g, rev.Number, config)
-	return s.db.withLeftOut(s.controller.submit(ctx, rec, r.WhenBusy == WhenBusyQueue))
+	started, err := s.controller.submit(ctx, rec, r.WhenBusy == WhenBusyQueue)
+	return s.differ.withLeftOut(ctx, started, err)
 }
 
 // RestartGroup restarts the nodes of a group one after the other. It waits for the
@@ -80,6 +82,7 @@ func (s *Service) RollbackFrom(ctx context.Context, g binnacle.Group, from binna
 	}
 	s.db.mu.Lock()
 	plan, err := s.db.planRollbackLocked(g, from, hasNodes)
+	undone := s.db.undoneByRollbackLocked(plan, author)
 	var followed api.Rollout
 	if plan.Follows != "" {
 		followed = s.db.rolloutLocked(plan.Follows).rec.view()
@@ -91,8 +94,9 @@ func (s *Service) RollbackFrom(ctx context.Context, g binnacle.Group, from binna
 	case plan.Aborts != "":
 		return s.abort(ctx, plan.Aborts, author)
 	}
-	rec := rolloutRecord{Rollout: api.Rollout{Group: g, To: plan.To, Strategy: StrategyAll, Author: author}, Rollback: true}
-	return s.db.withLeftOut(s.controller.submit(ctx, rec, false))
+	rec := rolloutRecord{Rollout: api.Rollout{Group: g, To: plan.To, Strategy: StrategyAll, Author: author, Undoes: undone}, Rollback: true}
+	started, err := s.controller.submit(ctx, rec, false)
+	return s.differ.withLeftOut(ctx, started, err)
 }
 
 // Abort ends a rollout that is under way and returns the group to its previous revision.
@@ -138,7 +142,7 @@ func (s *Service) abort(ctx context.Context, id, actor string) (out api.Rollout,
 		c.record(events.RolloutAborted, out, actor, out.Reason)
 		return nil
 	})
-	return s.db.withLeftOut(out, err)
+	return s.differ.withLeftOut(ctx, out, err)
 }
 
 // Pause suspends a rollout until Resume. Nodes keep their revisions, and a gate that

@@ -30,7 +30,9 @@ func (m *memory) statesLocked(g binnacle.Group) revisionStates {
 		}
 	}
 	for _, record := range grp.rec.leftOut() {
-		states[record.Revision] = api.RevisionLeftOut
+		if !record.Live || states[record.Revision] != api.RevisionRolledBack {
+			states[record.Revision] = api.RevisionLeftOut
+		}
 	}
 	for _, rev := range m.draftsLocked(g) {
 		states[rev.Number] = api.RevisionDraft

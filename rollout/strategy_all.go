@@ -65,6 +65,8 @@ type allView struct {
 	Unchecked bool
 	// Away are nodes that have been gone for awayAfter.
 	Away map[binnacle.NodeID]bool
+	// Awaited are the absent nodes that lack the revision, if no node is alive.
+	Awaited []binnacle.NodeID
 }
 
 // decision is a rollout's next state and its reason. If Back is set, the group returns
@@ -74,6 +76,9 @@ type decision struct {
 	Reason string
 	Back   bool
 }
+
+// waitsForNodes is the reason of a rollout that began while all nodes were away.
+const waitsForNodes = "the nodes are away; each gets the revision when it returns, and is watched then"
 
 // next decides the rollout's next state from the nodes' answers. The rollout ends when
 // every node has refused the revision or served with it for a while.
@@ -103,6 +108,8 @@ func (v allView) next() decision {
 	case away > 0 && v.Confirmed == 0:
 		// Wait until a live node has shown that the revision works.
 		return decision{State: api.RolloutRunning, Reason: left}
+	case len(v.Awaited) > 0 && v.Confirmed == 0:
+		return decision{State: api.RolloutRunning, Reason: waitsForNodes}
 	case v.Unproven > 0, v.Unchecked:
 		return decision{State: api.RolloutRunning, Reason: waitsForProof}
 	case v.Failing != "":
@@ -113,18 +120,21 @@ func (v allView) next() decision {
 	return decision{State: api.RolloutCompleted, Reason: cmp.Or(left, v.Note)}
 }
 
-func (s *allStrategy) viewLocked(r *rollout, at time.Time) allView {
+func (s *allStrategy) viewLocked(r *rollout, absent []binnacle.NodeID, at time.Time) allView {
 	return allView{Confirmed: len(r.rec.Confirmed), Refused: r.rec.Refused, Pending: r.rec.Pending, Lost: r.rec.Lost,
-		Unproven: len(s.db.unprovenLocked(r, at)), Away: r.away(at)}
+		Unproven: len(s.db.unprovenLocked(r, at)), Away: r.away(at), Awaited: s.db.awaitedLocked(r, absent)}
 }
 
-// adoptLocked lets nodes that joined later prove the revision, if all nodes of the rollout are gone.
+// adoptLocked lets nodes that came later prove the revision, if the rollout began without nodes or all of them are gone.
 func (s *allStrategy) adoptLocked(r *rollout, alive []binnacle.NodeID) {
 	targets := r.targets()
-	if len(targets) == 0 || slices.ContainsFunc(alive, func(id binnacle.NodeID) bool { _, ok := targets[id]; return ok }) {
+	isTarget := func(id binnacle.NodeID) bool { _, ok := targets[id]; return ok }
+	hasServed := !r.rec.Reached.IsZero() && time.Since(r.rec.Reached) > awayAfter // A stream of new nodes must not hold it up.
+	isGathering := r.rec.HadNoNodes && !hasServed
+	if !isGathering && slices.ContainsFunc(alive, isTarget) {
 		return
 	}
-	for _, id := range alive {
+	for _, id := range slices.DeleteFunc(slices.Clone(alive), isTarget) {
 		r.rec.Pending, r.unstored = insertSorted(r.rec.Pending, id), true
 	}
 	s.db.observeAllLocked(r)
@@ -133,18 +143,22 @@ func (s *allStrategy) adoptLocked(r *rollout, alive []binnacle.NodeID) {
 // advance advances an all-at-once rollout. The caller holds db.writeMu.
 func (s *allStrategy) advance(ctx context.Context, r *rollout, at time.Time) error {
 	alive := s.fleet.alive(r.rec.Group)
+	var absent []binnacle.NodeID
+	if len(alive) == 0 {
+		absent = s.fleet.absent(r.rec.Group)
+	}
 	s.db.mu.Lock()
 	s.adoptLocked(r, alive)
-	completes := s.viewLocked(r, at).next().State == api.RolloutCompleted
+	completes := s.viewLocked(r, absent, at).next().State == api.RolloutCompleted
 	s.db.mu.Unlock()
 	var checked trafficCheck
 	if completes {
 		checked = s.checker.check(ctx, r, at)
 	}
 	return s.db.commit(ctx, r.name(), func(c *change) error {
-		v := s.viewLocked(r, at)
+		v := s.viewLocked(r, absent, at)
 		v.trafficCheck, v.Unchecked = checked, !completes
-		d := s.boundedLocked(r, v.next(), at)
+		d := s.boundedLocked(r, v.next(), v.Awaited, at)
 		d.Reason = c.withNamesLocked(d.Reason)
 		if !r.unstored && d.State == r.rec.State && d.Reason == r.rec.Reason {
 			return nil
@@ -165,7 +179,7 @@ func (s *allStrategy) advance(ctx context.Context, r *rollout, at time.Time) err
 			}
 		}
 		out := c.editRollout(r, func(rec *rolloutRecord) {
-			rec.State, rec.Reason = d.State, d.Reason
+			rec.State, rec.Reason, rec.Unreached = d.State, d.Reason, r.wait.isForReturn()
 			if d.State.Ended() {
 				rec.Ended, rec.Untested = at, checked.Untested
 			}

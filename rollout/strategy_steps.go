@@ -31,6 +31,11 @@ func (s *stepsStrategy) begin(c *change, r *rollout, alive []candidate) (string,
 		return "", err
 	}
 	desired := c.groupLocked(r.rec.Group).desired
+	if desired.Order != r.rec.Before { // See inheritOriginLocked.
+		if desired, err = c.originLocked(r); err != nil {
+			return "", err
+		}
+	}
 	desired.beginWatching(alive, watchedPerCohort)
 	r.rec.Crashes = make(map[binnacle.NodeID]uint64)
 	c.setGroup(r.rec.Group, desired, stepsRecord{Rollout: r.rec.ID, desiredRecord: target})
@@ -290,7 +295,7 @@ func (s *stepsStrategy) advance(ctx context.Context, r *rollout, at time.Time) e
 				reason = r.rec.Reason
 			}
 			if r.unstored || r.rec.Reason != reason {
-				c.editRollout(r, func(rec *rolloutRecord) { rec.Reason = reason })
+				c.editRollout(r, func(rec *rolloutRecord) { rec.Reason, rec.Unreached = reason, r.wait.isForReturn() })
 			}
 		}
 		return nil

@@ -25,9 +25,12 @@ type wait struct {
 	nodes  string // for people
 	action string
 	within time.Duration
-	// forValues is the whole reason of a wait for variables or files. Such a wait has no deadline.
-	forValues string
+	// endless is the whole reason of a wait that has no deadline, such as one for variables or files.
+	endless string
 }
+
+// isForReturn reports whether no node is there that could take the revision.
+func (w wait) isForReturn() bool { return w.within == returnWithin }
 
 // waitLocked returns what r needs from its nodes. needsProof says that they must have served for a while.
 func (m *memory) waitLocked(r *rollout, needsProof bool, at time.Time) wait {
@@ -56,8 +59,8 @@ func (r *rollout) await(w wait, at time.Time) (reason string, late bool) {
 		r.wait, r.waitSince = w, at
 	}
 	switch waited := at.Sub(r.waitSince); {
-	case w.forValues != "":
-		return w.forValues, false
+	case w.endless != "":
+		return w.endless, false
 	case w == wait{}, waited < namedAfter:
 		return "", false
 	case waited < w.within:
@@ -68,12 +71,19 @@ func (r *rollout) await(w wait, at time.Time) (reason string, late bool) {
 }
 
 // boundedLocked adds the deadline to the decision of an all-at-once rollout. As after a refusal, the other
-// nodes keep the revision.
-func (s *allStrategy) boundedLocked(r *rollout, d decision, at time.Time) decision {
+// nodes keep the revision. So a rollout that no node has confirmed waits without a deadline, to watch those that return.
+func (s *allStrategy) boundedLocked(r *rollout, d decision, awaited []binnacle.NodeID, at time.Time) decision {
 	if d.State != api.RolloutRunning {
 		return d
 	}
-	reason, late := r.await(s.db.waitLocked(r, true, at), at)
+	w := s.db.waitLocked(r, true, at)
+	if w.isForReturn() && len(r.rec.Confirmed) == 0 {
+		if len(awaited) > 0 {
+			w.nodes = listOf(awaited)
+		}
+		w.endless = fmt.Sprintf("waiting for %s to return; the revision is watched then", w.nodes)
+	}
+	reason, late := r.await(w, at)
 	if late {
 		d.State = api.RolloutFailed
 	}

@@ -31,7 +31,11 @@ func TestEachWaitEndsAndNamesItsNode(t *testing.T) {
 					}
 					testkit.Step(time.Second)
 					stall(t, b)
-					for _, want := range []api.RolloutState{api.RolloutRunning, api.RolloutFailed} {
+					last := api.RolloutFailed
+					if name == "is gone" && asked.Strategy == "all" { // The node still gets the revision, so it must be watched.
+						last = api.RolloutRunning
+					}
+					for _, want := range []api.RolloutState{api.RolloutRunning, last} {
 						testkit.Step(2 * time.Minute)
 						if got := b.rollout(t, r.ID); got.State != want || !strings.Contains(got.Reason, "n1") {
 							t.Errorf("got %s: %s; want %s, with the node's name", got.State, got.Reason, want)

@@ -37,6 +37,9 @@ The key goes to standard output, and the nodes that accept it go to standard err
 			}
 			return conn.print(cmd.OutOrStdout(), created, func(w io.Writer) {
 				printCoverage(cmd.ErrOrStderr(), "valid", created.Coverage)
+				if created.ProtectsNothing {
+					printf(cmd.ErrOrStderr(), "warning: keys protect nothing in group %s, because no endpoint asks for one; add auth/api-keys to each endpoint that needs it\n", *group)
+				}
 				printf(w, "%s\n", created.Secret)
 			})
 		}),

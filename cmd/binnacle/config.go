@@ -53,7 +53,7 @@ environment variables that were read. The group's operators can read and edit th
 Without --rollout no node is changed. With --rollout=all every node of the group gets the revision at
 once. With --rollout=steps a few nodes get it first, and gates compare them with the others before the
 next ones follow; a revision that is worse is rolled back. Push waits for the rollout, and exits with 4
-if it does not complete.
+if it does not complete. A script exits with 7 if a gate lacks evidence, or if all nodes are away.
 
 In a terminal, a rollout previews first, without live calls, and asks before it breaks something or removes
 a protection. --yes or CI=true skips both, unless the group requires previews. --timeout bounds the question.
@@ -61,7 +61,8 @@ A script that would remove a protection or a check exits with 3, unless it has -
 A revision whose rollout is refused is set aside: edits do not build on it.
 
 Push names the drafts whose changes the file lacks. In a terminal it asks before it leaves out somebody
-else's. --keep-drafts applies them again on top of the file, where they stay drafts.
+else's. --keep-drafts applies them again on top of the file, where they stay drafts. A rollout likewise
+names the changes by others that it takes off the nodes, and asks in a terminal.
 
 With --preview the file is first tried on copies of live requests, as by "binnacle config preview".
 Nothing is pushed if that finds breaking differences (exit code 6) or has no evidence (7), unless you
@@ -91,8 +92,8 @@ With -o json it prints the revision's fields, "pushed", and where they apply "di
 				return err
 			}
 			// --accept takes both the losses of the rollout and the endpoints of the preview.
-			flags.accept = slices.DeleteFunc(slices.Clone(previews.accept), func(text string) bool { return preview && !findings.AcceptsLosses(text) })
-			previews.accept = slices.DeleteFunc(previews.accept, findings.AcceptsLosses)
+			flags.accept = slices.DeleteFunc(slices.Clone(previews.accept), func(text string) bool { return preview && !findings.IsAcceptance(text) })
+			previews.accept = slices.DeleteFunc(previews.accept, findings.IsAcceptance)
 			if !preview && len(previews.accept) > 0 {
 				return usageError{fmt.Errorf("--accept %q requires --preview; a rollout accepts a loss, such as 'protection_lost:GET /orders'", previews.accept[0])}
 			}
@@ -179,7 +180,9 @@ With -o json it prints the revision's fields, "pushed", and where they apply "di
 			switch {
 			case err != nil || started.ID == "":
 			case flags.follows():
-				started, err = follower{flags.inconclusive, unattended.patience}.follow(ctx, out, client, started)
+				f := flags.follower(cmd)
+				f.patience = unattended.patience
+				started, err = f.follow(ctx, out, client, started)
 				res.Rollout = &started
 			default:
 				res.Rollout = &started
@@ -210,7 +213,7 @@ With -o json it prints the revision's fields, "pushed", and where they apply "di
 	f.BoolVar(&dryRun, "dry-run", false, "validate and compare, but store nothing")
 	f.BoolVar(&preview, "preview", false, "first try the file on copies of live requests, and stop if fields are lost or new failures appear")
 	previews.register(f, "preview-")
-	f.Lookup("accept").Usage = "accept a lost protection or check, such as 'protection_lost:GET /orders'; with --preview, also the breaking differences of this `ENDPOINT`, such as 'GET /orders', or all for any result; repeatable"
+	f.Lookup("accept").Usage = "accept an effect that needs consent, such as 'protection_lost:GET /orders'; with --preview, also the breaking differences of this `ENDPOINT`, such as 'GET /orders', or all for any result; repeatable"
 	unattended.register(f)
 	flags.register(f)
 	return cmd
@@ -243,6 +246,7 @@ func (res *pushResult) pushAndStart(ctx context.Context, cmd *cobra.Command, out
 			printDiff(out, d)
 		}
 		printLeftOut(out, "the push would leave out", rev.LeftOut)
+		printLeftOut(out, "its rollout would undo", rev.Undoes)
 		printf(out, "%s is valid (sha256 %.12s…); nothing was stored\n", file, rev.SHA256)
 		return none, nil
 	}
@@ -258,6 +262,7 @@ func (res *pushResult) pushAndStart(ctx context.Context, cmd *cobra.Command, out
 	}
 	flags.named = rev.LeftOut
 	if flags.strategy == "" { // otherwise the diff has them
+		printLeftOut(out, "its rollout will undo", rev.Undoes)
 		printImpacts(out, rev.ImpactList)
 		printf(out, "no node was changed: start a rollout with `binnacle rollout start %d --group %s`\n", rev.Number, g)
 		return none, nil
@@ -480,6 +485,7 @@ func newConfigHistory(conn *connection) *cobra.Command {
   desired      the nodes should run it
   rolling out  a rollout of it is under way or queued
   draft        it was stored without a rollout, and the next edit carries it
+  left out     its change is missing, and waits to be applied again or dropped
   set aside    it was refused or dropped, and edits do not build on it
   failed       its last rollout failed
   rolled back  a rollback, a revert or an abort has left it

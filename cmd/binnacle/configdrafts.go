@@ -45,7 +45,7 @@ Drop also takes a draft that was left out off the status.`,
 func newConfigApply(conn *connection) *cobra.Command {
 	var edit editFlags
 	cmd := &cobra.Command{
-		Use: "apply REVISION", Short: "Apply a draft again that a push or a rollback has left out", Args: exactArgs(1),
+		Use: "apply REVISION", Short: "Apply a change again that a push, a rollout or a rollback has left out", Args: exactArgs(1),
 		Long: `Apply makes the draft's own change in the current revision, without the changes of the revisions that
 the draft was based on. It is an edit like any other, and its rollout needs consent anew. If both
 have changed the same value, nothing is stored.`,
@@ -72,8 +72,12 @@ func printDrafts(w io.Writer, drafts []api.Draft) {
 		printf(w, "the edit carries %s from revision %d to %d, and these:\n", words.Count(earlier, "draft"), drafts[0].Revision, drafts[earlier-1].Revision)
 	}
 	for i, d := range drafts {
+		verb := "carries"
+		if d.Undone {
+			verb = "lacks all or part of"
+		}
 		if i >= earlier {
-			printf(w, "the edit carries revision %d, a draft by %s: %s\n", d.Revision, cmp.Or(d.Author, "somebody"), cmp.Or(d.Message, "no message"))
+			printf(w, "the edit %s revision %d, a draft by %s: %s\n", verb, d.Revision, cmp.Or(d.Author, "somebody"), cmp.Or(d.Message, "no message"))
 		}
 		for _, harm := range d.Harms {
 			printf(w, "! revision %d %s\n", d.Revision, harm)

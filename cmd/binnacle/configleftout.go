@@ -4,8 +4,10 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -91,23 +93,51 @@ func hasDraft(drafts []api.LeftOutDraft, n binnacle.Revision) bool {
 	return slices.ContainsFunc(drafts, func(d api.LeftOutDraft) bool { return d.Revision == n })
 }
 
-// printLeftOut names each draft in a line that begins with lead.
+// askBeforeUndoing lets the operator decide if a rollout of revision n would go back over somebody else's change.
+func (r *rolloutFlags) askBeforeUndoing(ctx context.Context, n binnacle.Revision) error {
+	if !r.review.isAttended() {
+		return nil
+	}
+	plan, err := r.review.c.RolloutPlan(ctx, r.review.group, n)
+	if p, refused := errors.AsType[*api.Problem](err); refused && p.Status == http.StatusNotFound { // by a manager of 0.10
+		return nil
+	}
+	drafts := slices.DeleteFunc(plan.LeftOut, func(d api.LeftOutDraft) bool { return d.Own || hasDraft(r.named, d.Revision) })
+	if err != nil || len(plan.Undoes)+len(drafts) == 0 {
+		return err
+	}
+	printLeftOut(r.review.cmd.ErrOrStderr(), "! the rollout would undo", plan.Undoes)
+	printLeftOut(r.review.cmd.ErrOrStderr(), "! the rollout would leave out", drafts)
+	return r.review.ask(nil)
+}
+
+// printLeftOut names each change in a line that begins with lead.
 func printLeftOut(w io.Writer, lead string, drafts []api.LeftOutDraft) {
 	for _, d := range drafts {
-		printf(w, "%s revision %d, a draft by %s: %s\n", lead, d.Revision, cmp.Or(d.Author, "somebody"), cmp.Or(d.Message, "no message"))
+		what := "a draft"
+		if d.Live {
+			what = "a live change"
+		}
+		printf(w, "%s revision %d, %s by %s: %s\n", lead, d.Revision, what, cmp.Or(d.Author, "somebody"), cmp.Or(d.Message, "no message"))
+		if d.Loses != "" {
+			printf(w, "! going on without revision %d %s\n", d.Revision, d.Loses)
+		}
 	}
 }
 
-// printLeftOutBy names the drafts that a rollout has left out, except for those that are named already.
+// printLeftOutBy names the changes that a rollout undoes or has left out, except for those that are named already.
 func printLeftOutBy(w io.Writer, ro api.Rollout, named []api.LeftOutDraft) {
-	drafts := slices.DeleteFunc(slices.Clone(ro.LeftOut), func(d api.LeftOutDraft) bool { return hasDraft(named, d.Revision) })
-	if len(drafts) == 0 {
+	isNamed := func(d api.LeftOutDraft) bool { return hasDraft(named, d.Revision) }
+	printLeftOut(w, fmt.Sprintf("rollout %s undoes", ro.ID), slices.DeleteFunc(slices.Clone(ro.Undoes), isNamed))
+	waiting := slices.DeleteFunc(slices.Clone(ro.LeftOut), isNamed)
+	if len(waiting) == 0 {
 		return
 	}
-	printLeftOut(w, fmt.Sprintf("rollout %s has left out", ro.ID), drafts)
-	printApplyAdvice(w, ro.Group, drafts[0].Revision)
+	first := waiting[0].Revision
+	printLeftOut(w, fmt.Sprintf("rollout %s has left out", ro.ID), slices.DeleteFunc(waiting, func(d api.LeftOutDraft) bool { return d.Live }))
+	printApplyAdvice(w, ro.Group, first)
 }
 
 func printApplyAdvice(w io.Writer, g binnacle.Group, n binnacle.Revision) {
-	printf(w, "apply a draft again with `binnacle config apply %d --group %s`, or drop it with `binnacle config drop %d --group %s`\n", n, g, n, g)
+	printf(w, "apply a change again with `binnacle config apply %d --group %s`, or drop it with `binnacle config drop %d --group %s`\n", n, g, n, g)
 }

@@ -24,6 +24,7 @@ type editFlags struct {
 	expect, accept []string
 	yes, wait      bool
 	preview        bool
+	inconclusive   string
 }
 
 func groupFlag(cmd *cobra.Command, g *binnacle.Group) {
@@ -40,6 +41,7 @@ func (e *editFlags) register(cmd *cobra.Command) *cobra.Command {
 	f.StringSliceVar(&e.expect, "expect", nil, expectUsage)
 	f.BoolVar(&e.SkipQueue, "skip-queue", false, "in an emergency: edit the revision that the group runs, and roll it out now, replacing running and queued rollouts")
 	f.BoolVar(&e.wait, "wait", false, "wait for the rollout to finish")
+	inconclusiveFlag(f, &e.inconclusive)
 	f.BoolVarP(&e.yes, "yes", "y", false, yesUsage)
 	f.StringArrayVar(&e.accept, "accept", nil, acceptUsage)
 	f.StringVar(&e.SkipPreview, "skip-preview", "", skipPreviewUsage)
@@ -59,7 +61,7 @@ func (e *editFlags) register(cmd *cobra.Command) *cobra.Command {
 		if e.Rollout == "" && e.preview {
 			return usageError{errors.New("--preview requires --rollout")}
 		}
-		_, err := (&rolloutFlags{strategy: cmp.Or(e.Rollout, "all"), steps: e.Steps, accept: e.accept}).request(0)
+		_, err := (&rolloutFlags{strategy: cmp.Or(e.Rollout, "all"), steps: e.Steps, accept: e.accept, inconclusive: e.inconclusive}).request(0)
 		return err
 	}
 	return cmd
@@ -121,10 +123,12 @@ func (e *editFlags) sendChecked(cmd *cobra.Command, c *api.Client, send sendEdit
 		if err != nil || e.DryRun {
 			return tried, err
 		}
-		if tried.Diff != nil && tried.Diff.RemovesTraffic && !isBlocked(tried) {
-			printDiff(cmd.ErrOrStderr(), *tried.Diff)
-			printDrafts(cmd.ErrOrStderr(), tried.Drafts)
-			return tried, errNeedsYes
+		if tried.Diff != nil && !isBlocked(tried) {
+			if err := (&review{accepted: e.accept}).ofRemovals(*tried.Diff); err != nil {
+				printDiff(cmd.ErrOrStderr(), *tried.Diff)
+				printDrafts(cmd.ErrOrStderr(), tried.Drafts)
+				return tried, err
+			}
 		}
 	}
 	return send(ctx, c, e.EditOptions)
@@ -146,6 +150,9 @@ func (e *editFlags) report(cmd *cobra.Command, conn *connection, c *api.Client, 
 	}
 	printImpacts(out, edited.ImpactList)
 	printDrafts(conn.progress(cmd), edited.Drafts)
+	for _, loss := range edited.Drops {
+		printf(conn.progress(cmd), "! compared with the drafts, the edit %s\n", loss.Text)
+	}
 	switch {
 	case e.DryRun:
 		printf(out, "the edit is valid; nothing was stored\n")
@@ -161,7 +168,7 @@ func (e *editFlags) report(cmd *cobra.Command, conn *connection, c *api.Client, 
 	}
 	switch ro := edited.Rollout; {
 	case ro != nil && e.wait:
-		_, err := follower{}.follow(cmd.Context(), out, c, *ro)
+		_, err := (&rolloutFlags{inconclusive: e.inconclusive}).follower(cmd).follow(cmd.Context(), out, c, *ro)
 		return err
 	case ro != nil:
 		printStarted(out, *ro)

@@ -32,7 +32,7 @@ const (
 	exitAway    = 5 // no manager answered
 
 	exitBreaking     = 6 // a preview found breaking differences
-	exitInconclusive = 7 // a preview or a deploy has no evidence
+	exitInconclusive = 7 // a preview, a rollout or a deploy has no evidence
 	exitNoDeploy     = 8 // no deploy was seen
 )
 
@@ -70,7 +70,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	case errors.As(err, &u) || strings.HasPrefix(err.Error(), "unknown command"):
 		printf(stderr, "binnacle: %v\n", document(err.Error()))
 		return exitUsage
-	case errors.Is(err, errNeedsYes), errors.Is(err, errNoConsent), errors.Is(err, errEdited):
+	case errors.Is(err, errNoConsent), errors.Is(err, errEdited):
 		printf(stderr, "binnacle: %v\n", document(err.Error()))
 		return exitRefused
 	case errors.Is(err, errRollout), errors.Is(err, errHarmfulDeploy), errors.Is(err, errHarmfulFile):
@@ -79,7 +79,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	case errors.Is(err, errBreaking), errors.Is(err, errDifferent):
 		printf(stderr, "binnacle: %v\n", err)
 		return exitBreaking
-	case errors.Is(err, errInconclusive), errors.Is(err, errPartial), errors.Is(err, errUnjudgedDeploy), errors.Is(err, errUnjudgedFile):
+	case errors.Is(err, errInconclusive), errors.Is(err, errUndecided), errors.Is(err, errPartial), errors.Is(err, errUnjudgedDeploy), errors.Is(err, errUnjudgedFile):
 		printf(stderr, "binnacle: %v\n", err)
 		return exitInconclusive
 	case errors.Is(err, errNoDeploy):
@@ -128,7 +128,7 @@ Commands that print a file, such as config pull, print it unchanged. Durations t
 Exit codes: 0 success; 1 failure; 2 invalid flags or arguments; 3 the manager refused (invalid
 configuration, no permission, or an endpoint with traffic would be removed); 4 a rollout did not
 complete, or a deploy does harm; 5 no manager responded; 6 a preview found breaking differences;
-7 a preview or a deploy has no evidence; 8 no deploy was seen.`,
+7 a preview, a rollout or a deploy has no evidence; 8 no deploy was seen.`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}

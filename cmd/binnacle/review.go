@@ -18,7 +18,7 @@ import (
 
 const (
 	yesUsage         = "roll out without a question, even if a protection is lost, an endpoint that has traffic is removed, or a required preview finds harm"
-	acceptUsage      = "accept this `LOSS` of a protection or a check, such as 'protection_lost:GET /orders', or all of one kind; repeatable"
+	acceptUsage      = "accept this `LOSS` or other effect that needs consent, such as 'protection_lost:GET /orders', or all of one kind; repeatable"
 	previewUsage     = "first try the change on copies of live requests, and repeat the reads that differ against backends"
 	skipPreviewUsage = "roll out without a preview, even if the group requires one; the audit log keeps this `TEXT` as the reason"
 )
@@ -40,7 +40,7 @@ type review struct {
 	liveCalls bool
 	// demanded is set once the manager has refused the rollout. consented is set once harm was accepted.
 	demanded, consented bool
-	// accepted has the acceptances of losses, from --accept and from the answers to questions.
+	// accepted has the acceptances of effects, from --accept and from the answers to questions.
 	accepted []string
 	// target is the revision that the rollout is meant to replace. It is nil until it is known.
 	target *binnacle.Revision
@@ -140,8 +140,8 @@ func (r *review) run(d api.Diff, start func() (api.Preview, error)) (err error) 
 		}
 		r.skip = true
 	}
-	d.Impacts = findings.Unaccepted(d.Impacts, r.accepted)
-	harms := findings.Harms(d, p.Verdict)
+	effects := findings.Unaccepted(findings.NeedingConsent(d), r.accepted)
+	harms := findings.Harms(effects, p.Verdict)
 	if len(harms) == 0 || r.yes || r.consented {
 		r.consented = r.consented || len(harms) > 0
 		return nil
@@ -152,24 +152,36 @@ func (r *review) run(d api.Diff, start func() (api.Preview, error)) (err error) 
 	if findings.LacksLiveCalls(&p) {
 		printf(r.cmd.ErrOrStderr(), "Calls that differ were not sent. With --preview, the reads among them are sent and compared. `binnacle config require-preview --live-calls` allows that for the group.\n")
 	}
-	losses := slices.DeleteFunc(d.Impacts, func(i api.Impact) bool { return !findings.IsLoss(i) })
 	if !r.isAttended() {
-		return r.refusal(p, losses, len(harms))
+		return r.refusal(p, effects)
 	}
-	if err := r.ask(losses); err != nil {
+	if err := r.ask(effects); err != nil {
 		return err
 	}
 	r.consented = true
 	return nil
 }
 
-// ask returns nil once the operator has consented to what was printed, which includes some losses.
-func (r *review) ask(losses []api.Impact) error {
+// ofRemovals refuses a change that removes an endpoint in use without consent. The refusal also names the losses, for
+// which the manager would refuse it next.
+func (r *review) ofRemovals(d api.Diff) error {
+	isRemoval := func(i api.Impact) bool { return i.Kind == api.ImpactEndpointRemoved }
+	effects := findings.Unaccepted(findings.NeedingConsent(d), r.accepted)
+	if r.yes || r.consented || !slices.ContainsFunc(effects, isRemoval) {
+		return nil
+	}
+	effects = slices.DeleteFunc(effects, func(i api.Impact) bool { return !isRemoval(i) && !findings.IsLoss(i) })
+	return fmt.Errorf("%w, because the change %s; if that is intended, add %s, or --yes",
+		errNoConsent, findings.DescribeLosses(effects), findings.AcceptFlags(effects))
+}
+
+// ask returns nil once the operator has consented to what was printed, which includes some effects.
+func (r *review) ask(effects []api.Impact) error {
 	ask := func() error { return confirm(r.cmd, "Roll it out to group "+string(r.group)+"?") }
 	if err := awaitConsent(r.cmd.Context(), r.timeout, ask); err != nil {
 		return err
 	}
-	r.accepted = append(r.accepted, findings.Acceptances(losses)...)
+	r.accepted = append(r.accepted, findings.Acceptances(effects)...)
 	return nil
 }
 
@@ -196,15 +208,15 @@ func (r *review) ofLosses(refusal *api.Problem) error {
 	return r.ask(refusal.Losses)
 }
 
-// refusal returns the error for a number of harms that nobody can be asked about. Some of them are losses.
-func (r *review) refusal(p api.Preview, losses []api.Impact, harms int) error {
+// refusal returns the error for a preview and some effects that nobody can be asked about.
+func (r *review) refusal(p api.Preview, effects []api.Impact) error {
 	why := "the change needs consent"
 	if r.demanded {
 		why = fmt.Sprintf("group %s requires consent to that", r.group)
 	}
 	switch {
-	case len(losses) == harms:
-		return fmt.Errorf("%w, because %s; if it is intended, add %s", errNoConsent, why, findings.AcceptFlags(losses))
+	case p.Verdict != api.PreviewBreaking:
+		return fmt.Errorf("%w, because %s; if it is intended, add %s, or --yes", errNoConsent, why, findings.AcceptFlags(effects))
 	case findings.LacksLiveCalls(&p):
 		return fmt.Errorf("%w, because %s; to compare the calls that differ, add --preview; to accept the change untested, add --yes", errNoConsent, why)
 	}
@@ -222,7 +234,7 @@ func (r *review) allowsLiveCalls(ctx context.Context) bool {
 
 // setAside tells the manager if err has refused revision n, so that no later edit carries it. It returns err.
 func (r *review) setAside(n binnacle.Revision, err error) error {
-	if !errors.Is(err, errNoConsent) && !errors.Is(err, errNeedsYes) {
+	if !errors.Is(err, errNoConsent) {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(r.cmd.Context(), callTimeout)

@@ -27,8 +27,8 @@ func newRollback(conn *connection) *cobra.Command {
 		Use: "rollback", Short: "Roll back a group to the last revision that completed a rollout", Args: noArgs,
 		Long: `Rollback returns a group to the newest revision that completed a rollout, and neither failed nor was
 rolled back. During a rollout in steps, it aborts that rollout. It starts at once and asks nothing, and
-prints what changes and which drafts it leaves out while the nodes go back. --dry-run only prints that,
-and names the nodes that have refused the revision.`,
+prints what changes, whose changes it undoes and which drafts it leaves out while the nodes go back.
+--dry-run only prints that, and names the nodes that have refused the revision.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			client, err := conn.client()
 			if err != nil {
@@ -96,6 +96,9 @@ func tryRollback(cmd *cobra.Command, conn *connection, c *api.Client, g binnacle
 		printf(out, "a rollback would take group %s from %s to %s\n", g, revisionName(plan.From), revisionName(plan.To))
 	}
 	printRefusals(out, plan)
+	if plan.Undoes != nil {
+		printLeftOut(out, "it would undo", *plan.Undoes)
+	}
 	if plan.LeftOut != nil {
 		printLeftOut(out, "it would leave out", *plan.LeftOut)
 	}

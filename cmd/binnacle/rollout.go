@@ -13,17 +13,20 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// errNeedsYes stops a rollout that takes an endpoint with traffic away.
-var errNeedsYes = errors.New("an endpoint that has traffic would be removed, so nothing was rolled out; add --yes to confirm")
-
 func newRollout(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{Use: "rollout", Short: "Start, watch and control rollouts"}
 	var group string
 	var preview bool
 	var from binnacle.Revision
-	var flags rolloutFlags
+	flags := rolloutFlags{isStart: true}
 	start := &cobra.Command{
 		Use: "start REVISION", Short: "Roll out a revision to a group", Args: exactArgs(1),
+		Long: `Start rolls a revision out in steps: a few nodes get it first, and a gate takes it back if they do worse
+than the others. All nodes get it at once if it is a way back, a choice after a restore or the group's
+first revision, or if the group has had no requests in the last hour. --strategy decides that yourself.
+
+It exits with 4 if the rollout does not complete. A script exits with 7 if a gate lacks evidence, or if all
+nodes are away. The rollout then goes on, and "binnacle rollout status" shows what it waits for.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			n, err := parseRevision(args[0])
 			if err != nil {
@@ -57,13 +60,13 @@ func newRollout(conn *connection) *cobra.Command {
 				printStarted(conn.progress(cmd), ro)
 				return conn.done(cmd, ro, "")
 			}
-			return conn.follow(ctx, cmd, client, follower{inconclusive: flags.inconclusive}, ro)
+			return conn.follow(ctx, cmd, client, flags.follower(cmd), ro)
 		},
 	}
 	start.Flags().StringVar(&group, "group", string(binnacle.DefaultGroup), "`GROUP` to roll out to")
 	start.Flags().StringArrayVar(&flags.accept, "accept", nil, acceptUsage)
-	start.Flags().StringVar(&flags.strategy, "strategy", "all", "`STRATEGY`: all or steps")
-	start.Flags().StringVar(&flags.strategy, "rollout", "all", "the same as --strategy")
+	start.Flags().StringVar(&flags.strategy, "strategy", "", "`STRATEGY`: steps or all (default steps, with the exceptions above)")
+	start.Flags().StringVar(&flags.strategy, "rollout", "", "the same as --strategy")
 	start.Flags().BoolVar(&preview, "preview", false, previewUsage)
 	start.Flags().Uint64Var((*uint64)(&from), "from", 0, "start only if the rollout replaces this `REVISION` (default: the one that the command finds)")
 	flags.register(start.Flags())
@@ -111,6 +114,7 @@ func newRollout(conn *connection) *cobra.Command {
 	}
 	selected.register(status.Flags())
 	status.Flags().BoolVar(&evidence, "evidence", false, "with ROLLOUT, also what its gates measured, and the traffic before and after")
+	var watching rolloutFlags
 	watch := &cobra.Command{
 		Use: "watch ROLLOUT", Short: "Follow a rollout until it finishes", Args: exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -118,14 +122,18 @@ func newRollout(conn *connection) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if err := checkInconclusive(watching.inconclusive); err != nil {
+				return err
+			}
 			ro, err := client.Rollout(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
 			printLeftOutBy(conn.progress(cmd), ro, nil)
-			return conn.follow(cmd.Context(), cmd, client, follower{}, ro)
+			return conn.follow(cmd.Context(), cmd, client, watching.follower(cmd), ro)
 		},
 	}
+	inconclusiveFlag(watch.Flags(), &watching.inconclusive)
 	cmd.AddCommand(start, status, watch,
 		steer(conn, "pause", "Pause a rollout; its gates keep running", (*api.Client).PauseRollout),
 		steer(conn, "resume", "Resume a paused rollout", (*api.Client).ResumeRollout),

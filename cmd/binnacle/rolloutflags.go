@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -29,6 +28,9 @@ type rolloutFlags struct {
 	wait, noWait   bool
 	skipPreview    string
 
+	// isStart is set for "rollout start", where an empty strategy is left to the manager. Elsewhere it means no rollout.
+	isStart bool
+
 	review *review // set by prepareReview
 	// named has the left-out drafts that the command has named already.
 	named []api.LeftOutDraft
@@ -45,7 +47,7 @@ func (r *rolloutFlags) register(f *pflag.FlagSet) {
 	f.BoolVar(&r.queue, "queue", false, "wait for the group's running rollout to finish instead of superseding it")
 	f.BoolVarP(&r.yes, "yes", "y", false, yesUsage)
 	f.StringVar(&r.skipPreview, "skip-preview", "", skipPreviewUsage)
-	f.StringVar(&r.inconclusive, "inconclusive", "ask", "what to do while following if a gate lacks evidence (`ACTION`): ask waits for a person; promote or abort")
+	inconclusiveFlag(f, &r.inconclusive)
 	f.DurationVar(&r.timeout, "timeout", 0, "stop waiting after this `DURATION`; the rollout continues (default 5m, in steps 2h)")
 	f.BoolVar(&r.wait, "wait", true, "wait for the rollout to finish")
 	f.BoolVar(&r.noWait, "no-wait", false, "the same as --wait=false")
@@ -54,12 +56,25 @@ func (r *rolloutFlags) register(f *pflag.FlagSet) {
 // follows reports whether the command waits for its rollout.
 func (r *rolloutFlags) follows() bool { return r.wait && !r.noWait }
 
+func (r *rolloutFlags) mayGoInSteps() bool {
+	return r.strategy == "steps" || r.isStart && r.strategy == ""
+}
+
+// follower returns the one that the flags ask for.
+func (r *rolloutFlags) follower(cmd *cobra.Command) follower {
+	f := follower{inconclusive: r.inconclusive, waitsForNodes: cmd.Flags().Changed("timeout")}
+	if f.inconclusive == "" && hasTerminal(cmd) && !runsInPipeline() {
+		f.inconclusive = "ask"
+	}
+	return f
+}
+
 // waitFor is how long to follow a rollout.
 func (r *rolloutFlags) waitFor(cmd *cobra.Command) time.Duration {
 	switch {
 	case cmd.Flags().Changed("timeout"):
 		return r.timeout
-	case r.strategy == "steps":
+	case r.mayGoInSteps():
 		return 2 * time.Hour
 	}
 	return 5 * time.Minute
@@ -75,18 +90,19 @@ func (r *rolloutFlags) request(n binnacle.Revision) (api.NewRollout, error) {
 	if r.queue {
 		req.WhenBusy = "queue"
 	}
-	if r.strategy != "all" && r.strategy != "steps" {
+	if r.strategy != "all" && !r.mayGoInSteps() {
 		return req, usageError{fmt.Errorf("unknown rollout strategy %q: want all or steps", r.strategy)}
 	}
-	if !slices.Contains([]string{"", "ask", "promote", "abort"}, r.inconclusive) {
-		return req, usageError{fmt.Errorf("--inconclusive %q: want ask, promote or abort", r.inconclusive)}
+	if err := checkInconclusive(r.inconclusive); err != nil {
+		return req, err
 	}
 	if r.steps == "" {
 		return req, nil
 	}
-	if r.strategy != "steps" {
+	if !r.mayGoInSteps() {
 		return req, usageError{errors.New("--steps requires the strategy steps")}
 	}
+	req.Strategy = "steps"
 	var err error
 	if req.Steps, err = api.ParseSteps(r.steps); err != nil {
 		return req, usageError{fmt.Errorf("--steps: %w", err)}
@@ -123,8 +139,11 @@ func (r *rolloutFlags) startReviewed(ctx context.Context, w io.Writer, c *api.Cl
 	if d.From != n {
 		printDiff(w, d)
 	}
-	if d.RemovesTraffic && !r.yes && !r.review.consented {
-		return api.Rollout{}, errNeedsYes
+	if err := r.review.ofRemovals(d); err != nil {
+		return api.Rollout{}, err
+	}
+	if err := r.askBeforeUndoing(ctx, n); err != nil {
+		return api.Rollout{}, err
 	}
 	// The first try has no consent, so that the manager says what needs it.
 	ro, err := c.StartRollout(ctx, g, req)
@@ -146,10 +165,22 @@ func (r *rolloutFlags) startReviewed(ctx context.Context, w io.Writer, c *api.Cl
 	return c.StartRollout(ctx, g, req)
 }
 
+var atOnceReasons = map[api.AtOnceReason]string{
+	api.AtOnceWayBack:       "it is a way back",
+	api.AtOnceRestore:       "it is a choice after a restore",
+	api.AtOnceFirstRevision: "it is the group's first",
+	api.AtOnceUnchanged:     "the group has it already",
+	api.AtOnceNoNodes:       "the group has no node that could be a canary",
+	api.AtOnceNoRequests:    "the group has had no requests in the last hour, which a gate would need",
+}
+
 // printWaiver says which of the usual checks are waived for a rollout, and why.
 func printWaiver(w io.Writer, ro api.Rollout) {
 	if ro.PreviewWaived != "" {
 		printf(w, "the required preview was waived, because %s\n", ro.PreviewWaived)
+	}
+	if why := atOnceReasons[ro.AtOnce]; why != "" {
+		printf(w, "all nodes get the revision at once, because %s\n", why)
 	}
 	if ro.WayBack {
 		printf(w, "this is a way back, because a rollback leads to the same content: new 401s and 403s do not fail it\n")

@@ -3,11 +3,9 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -16,73 +14,6 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
-
-// follower follows a rollout. Its fields are for those for which no person waits.
-type follower struct {
-	inconclusive string // the value of --inconclusive
-	patience     patience
-}
-
-// next returns the rollout's next state, after deciding a gate that asks.
-func (f follower) next(ctx context.Context, w io.Writer, c *api.Client, id string) (api.Rollout, error) {
-	ro, err := c.Rollout(ctx, id)
-	promote := func(ctx context.Context, id string) (api.Rollout, error) { return c.PromoteStep(ctx, id, ro.Step+1) }
-	decide := map[string]func(context.Context, string) (api.Rollout, error){"promote": promote, "abort": c.AbortRollout}[f.inconclusive]
-	if err != nil || decide == nil || ro.State != api.RolloutRunning || len(ro.Steps) == 0 || ro.Steps[ro.Step].State != api.StepAsking {
-		return ro, err
-	}
-	printf(w, "the gate of step %d lacks evidence, and --inconclusive is %s\n", ro.Step+1, f.inconclusive)
-	decided, err := decide(ctx, id)
-	if p, ok := errors.AsType[*api.Problem](err); ok && p.Status == http.StatusConflict { // the rollout has moved on
-		return ro, nil
-	}
-	return decided, err
-}
-
-// follow prints a line per change of a rollout until it ends. It returns the last state that it saw.
-// The caller has named the drafts that ro has left out so far.
-func (f follower) follow(ctx context.Context, w io.Writer, c *api.Client, ro api.Rollout) (api.Rollout, error) {
-	began := time.Now()
-	tick := time.NewTicker(200 * time.Millisecond)
-	defer tick.Stop()
-	var last string
-	named := ro.LeftOut
-	for {
-		if line := progress(ro); line != last {
-			printf(w, "%6.1f s  rollout %s: %s\n", time.Since(began).Seconds(), ro.ID, line)
-			last = line
-		}
-		if ro.State.Ended() {
-			break
-		}
-		select {
-		case <-ctx.Done():
-			return ro, fmt.Errorf("stopped waiting, but the rollout continues (`binnacle rollout watch %s`): %w", ro.ID, context.Cause(ctx))
-		case <-tick.C:
-		}
-		var next api.Rollout
-		if err := f.patience.do(ctx, w, func() (err error) { next, err = f.next(ctx, w, c, ro.ID); return err }); err != nil {
-			return ro, err
-		}
-		ro = next
-	}
-	printFindings(w, ro)
-	printLeftOutBy(w, ro, named)
-	if len(ro.Refused) > 0 {
-		names := namesOfNodes(ctx, c)
-		for _, id := range slices.Sorted(maps.Keys(ro.Refused)) {
-			printf(w, "  %s: %s\n", names.of(id), ro.Refused[id])
-		}
-	}
-	if ro.State != api.RolloutCompleted {
-		if len(ro.Steps) > 0 && ro.Steps[ro.Step].Verdict != nil {
-			printf(w, "  `binnacle rollout status %s --evidence` shows what the gate measured\n", ro.ID)
-		}
-		return ro, fmt.Errorf("%w: %s: %s", errRollout, ro.State, binnacle.Line(ro.Reason))
-	}
-	printMissed(ctx, w, c, ro)
-	return ro, nil
-}
 
 // printMissed names the serving nodes that a completed rollout has not reached, or that could not save it.
 func printMissed(ctx context.Context, w io.Writer, c *api.Client, ro api.Rollout) {
@@ -125,12 +56,12 @@ func progress(ro api.Rollout) string {
 	}
 	switch {
 	case all == 0 && ro.State == api.RolloutCompleted && len(ro.Absent) > 0:
-		line += ", but the group's nodes are away, and get the revision when they return"
+		line += ", but the group's nodes are away"
 	case all == 0 && ro.State == api.RolloutCompleted && ro.From != 0:
-		line += ", no node of the group is running"
+		line += ", no node of the group is running; the first ones that start are watched"
 	case all == 0 && ro.State == api.RolloutCompleted:
 		line += ", no node is in the group yet"
-	case ro.State == api.RolloutQueued, ro.Strategy == "steps" && all == 0:
+	case ro.State == api.RolloutQueued, all == 0 && (ro.Strategy == "steps" || ro.Unreached):
 	case ro.Strategy == "steps":
 		line += fmt.Sprintf(", %d of %d notified nodes confirmed", len(ro.Confirmed), all)
 	default:
@@ -150,7 +81,7 @@ func progress(ro api.Rollout) string {
 
 // gated reports whether the rollout's reason is that of a gate, which changes with each look.
 func gated(ro api.Rollout) bool {
-	return len(ro.Steps) > 0 && ro.Steps[ro.Step].Bake > 0 && !strings.HasPrefix(ro.Reason, "waiting until ")
+	return len(ro.Steps) > 0 && ro.Steps[ro.Step].Bake > 0 && !ro.Unreached && !strings.HasPrefix(ro.Reason, "waiting until ")
 }
 
 // printFindings lists the consumers that the rollout locks out, and the changed endpoints that it
@@ -238,6 +169,10 @@ func (n nodeNames) of(id binnacle.NodeID) string { return cmp.Or(n[id], string(i
 // list names some of the nodes and counts the rest.
 func (n nodeNames) list(ids []binnacle.NodeID) string {
 	const most = 5
+	return n.listUpTo(ids, most)
+}
+
+func (n nodeNames) listUpTo(ids []binnacle.NodeID, most int) string {
 	if len(ids) == 0 {
 		return dash
 	}

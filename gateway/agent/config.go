@@ -34,6 +34,8 @@ type prepared struct {
 	goodUnsaved *api.LedgerEntry
 
 	hasRoutes *bool // nil until it is needed
+	// protections is nil until it is needed, and then returns those of an own file, or nil.
+	protections func() *api.Protections
 
 	exemption        string // see api.Status.Exemption
 	exemptionChecked bool

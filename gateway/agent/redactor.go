@@ -78,8 +78,11 @@ func (v *redactor) masker() redact.Masker {
 // redact returns text with references in the place of values.
 func (v *redactor) redact(text string) string { return v.masker().Name(text) }
 
-// unredactedFields hold addresses, hashes, ids and constants, which a value may equal by chance.
-var unredactedFields = []string{"Version", "Address", "GossipAddress", "SHA256", "RestartDone", "GossipKeyID", "Previews", "State", "Change", "Kind", "Reason", "Outcome"}
+// unredactedFields hold addresses, hashes, ids, constants and routes as they are written, which a value may equal by chance.
+var unredactedFields = []string{
+	"Version", "Address", "GossipAddress", "SHA256", "RestartDone", "GossipKeyID", "Previews", "State", "Change", "Kind", "Reason", "Outcome",
+	"OwnProtections",
+}
 
 // redactAll returns a deep copy of x with its strings redacted.
 func redactAll[T any](v *redactor, x T) T {

@@ -195,6 +195,7 @@ func (s *supervisor) report() {
 		Crashes: s.a.metric("binnacle_agent_worker_crashes_total").Get(), Previews: s.previewSupport(), Certificates: s.certificates,
 	}
 	st.Kept = s.kept
+	st.OwnProtections = s.ownProtections()
 	st.ProxyStatus = s.proxies
 	st.Unavailable, st.Refused = s.whyUnavailable(), s.ledger.Refused
 	st.Unsaved, st.UnsavedSince = s.a.state.writes.problem()

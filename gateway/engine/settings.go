@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"reflect"
+	"slices"
 	"strconv"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/luralog"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/otel"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/routerblock"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // ServerSettings are the keys of a configuration that belong to the listening
@@ -73,27 +75,22 @@ func (s ServerSettings) Addr() string { return net.JoinHostPort(s.ListenIP, strc
 // Changed names the keys in which s and o differ, in the configuration's own
 // spelling, sorted; none means that s's sockets and server serve o as well.
 func (s ServerSettings) Changed(o ServerSettings) []string {
-	var keys []string
-	for _, k := range []struct {
-		name string
-		same bool
-	}{
-		{"idle_timeout", s.IdleTimeout == o.IdleTimeout},
-		{"listen_ip", s.ListenIP == o.ListenIP},
-		{"max_header_bytes", s.MaxHeaderBytes == o.MaxHeaderBytes},
-		{"max_shutdown_wait_time", s.MaxShutdownWait == o.MaxShutdownWait},
-		{"port", s.Port == o.Port},
-		{"read_header_timeout", s.ReadHeaderTimeout == o.ReadHeaderTimeout},
-		{"read_timeout", s.ReadTimeout == o.ReadTimeout},
-		{"tls", reflect.DeepEqual(s.TLS, o.TLS)},
-		{"use_h2c", s.H2C == o.H2C},
-		{"write_timeout", s.WriteTimeout == o.WriteTimeout},
-	} {
-		if !k.same {
-			keys = append(keys, k.name)
+	keys := krakendfile.ChangedServerKeys(s.service(), o.service())
+	for name, same := range map[string]bool{"listen_ip": s.ListenIP == o.ListenIP, "port": s.Port == o.Port, "tls": reflect.DeepEqual(s.TLS, o.TLS)} {
+		if !same {
+			keys = append(keys, name)
 		}
 	}
+	slices.Sort(keys)
 	return keys
+}
+
+// service returns the settings that a revision can change, as Lura has them.
+func (s ServerSettings) service() *config.ServiceConfig {
+	return &config.ServiceConfig{
+		ReadTimeout: s.ReadTimeout, ReadHeaderTimeout: s.ReadHeaderTimeout, WriteTimeout: s.WriteTimeout, IdleTimeout: s.IdleTimeout,
+		MaxHeaderBytes: s.MaxHeaderBytes, MaxShutdownDuration: s.MaxShutdownWait, UseH2C: s.H2C,
+	}
 }
 
 // tlsConfig loads the certificates that s names into store; nil for plain HTTP.

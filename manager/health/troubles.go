@@ -335,13 +335,17 @@ func rolloutTrouble(r *api.Rollout, incidents []api.Incident) api.Trouble {
 	switch {
 	case r.State == api.RolloutRollingBack:
 		t.Severity = api.Critical
-	case len(r.Refused) > 0 || r.Phase == api.RolloutPhaseAsking || r.State == api.RolloutPaused:
+	case len(r.Refused) > 0 || r.Phase == api.RolloutPhaseAsking || r.State == api.RolloutPaused || r.Unreached:
 		t.Severity = api.Warning
 	default:
 		t.Severity = api.Info
 	}
 	if r.Phase == api.RolloutPhaseAsking {
 		t.Text = "is on hold at " + step + " and needs your decision" + reason
+		return t
+	}
+	if r.Unreached {
+		t.Text = "has reached no node" + reason
 		return t
 	}
 	if step != "" {

@@ -89,3 +89,23 @@ func TestNewNamesRemoveNothing(t *testing.T) {
 		t.Errorf("got the new names %s", got)
 	}
 }
+
+func TestANewServerClosesWebSockets(t *testing.T) {
+	f := func(blocks, before, after, want string) {
+		t.Helper()
+		file := func(keys string) []byte {
+			const format = `{"version": 3, %s "endpoints": [{"endpoint": "/ws", "extra_config": {%s}, "backend": [{"host": ["ws://chat"], "url_pattern": "/"}]}]}`
+			return fmt.Appendf(nil, format, keys, blocks)
+		}
+		var got string
+		for _, i := range Of(file(before), file(after)).Effects() {
+			got += i.Text
+		}
+		if !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("from %s to %s: got %q; want %q", before, after, got, want)
+		}
+	}
+	f(`"websocket": {}`, "", `"idle_timeout": "1m",`, "sets another idle_timeout, so each node replaces its worker and closes all WebSockets")
+	f(`"websocket": {}`, `"idle_timeout": "60s",`, `"idle_timeout": "1m", "name": "chat",`, "")
+	f("", "", `"idle_timeout": "1m",`, "")
+}

@@ -25,6 +25,15 @@ func NodeRequests(ctx context.Context, t Telemetry, g binnacle.Group, id binnacl
 	return v[0].F, nil
 }
 
+// GroupRequests counts the requests of a group in a window, whatever the revision.
+func GroupRequests(ctx context.Context, tel Telemetry, g binnacle.Group, from, to time.Time) (requests float64, _ error) {
+	rows, err := NewReader(tel).read(ctx, tally.Query{Scope: tally.OfGroup(g), By: tally.ByEndpoint, Since: from, Until: to})
+	for _, row := range rows {
+		requests += row.Requests()
+	}
+	return requests, err
+}
+
 // EndpointTraffic reads what the endpoints of a group served, whatever the revision, in
 // a window.
 func EndpointTraffic(ctx context.Context, tel Telemetry, g binnacle.Group, from, to time.Time) (map[string]api.Traffic, error) {

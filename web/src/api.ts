@@ -204,6 +204,9 @@ export interface Alerts {
   notices?: QueryNotice[];
 }
 
+/** An AtOnceReason says why a rollout without a strategy goes to all nodes at once. */
+export type AtOnceReason = "way_back" | "restore" | "first_revision" | "unchanged" | "no_nodes" | "no_requests";
+
 /** AuditList is the response to GET /v1/audit. */
 export interface AuditList {
   items: AuditRecord[];
@@ -893,6 +896,8 @@ export interface CreatedAPIKey {
   state?: APIKeyState;
   secret: string;
   coverage: Coverage;
+  /** `protects_nothing` is set if no endpoint that the group serves asks for a key. */
+  protects_nothing?: boolean;
 }
 
 /** CreatedRevision is the response to a push. `existing` is true when the same bytes were a revision already. */
@@ -916,15 +921,17 @@ export interface CreatedRevision {
   commit_url?: string;
   /** `state` is set only in the list of a group's revisions. */
   state?: RevisionState;
-  /** `left_out_by` names what has left the revision out, such as "the rollback r4 by ann". `base` is the revision from which its own change leads. Both are set only in that list, for a draft that is left out. */
+  /** `left_out_by` names what has left the revision out, such as "the rollback r4 by ann". `base` is the revision from which its own change leads. Both are set only in that list, for a revision that waits to be applied again. */
   left_out_by?: string;
-  /** `left_out_by` names what has left the revision out, such as "the rollback r4 by ann". `base` is the revision from which its own change leads. Both are set only in that list, for a draft that is left out. */
+  /** `left_out_by` names what has left the revision out, such as "the rollback r4 by ann". `base` is the revision from which its own change leads. Both are set only in that list, for a revision that waits to be applied again. */
   base?: number;
   existing: boolean;
   /** `replaces` is the revision that was the current one, or is it after a dry run. */
   replaces?: number;
   /** `left_out` lists the drafts whose changes the file lacks, oldest first. A push for a rollout leaves them out once that is accepted. */
   left_out?: LeftOutDraft[];
+  /** `undoes` lists the changes by others that the group runs, and that a rollout of the file takes off the nodes. A push for a rollout leaves that to the rollout. */
+  undoes?: LeftOutDraft[];
   impacts?: Impact[];
   /** `more_impacts` counts those that did not fit into the list. */
   more_impacts?: number;
@@ -1210,6 +1217,8 @@ export interface Draft {
   message?: string;
   /** `harms` lists its effects that need consent, and that the edit keeps. Each begins with a verb. */
   harms?: string[];
+  /** `undone` is set if the result of the edit lacks all or part of its change. */
+  undone?: boolean;
   /** `blocks` is set if the group refuses a rollout of the edit for those harms, whatever its consent. */
   blocks?: boolean;
 }
@@ -1249,9 +1258,9 @@ export interface Edited {
   commit_url?: string;
   /** `state` is set only in the list of a group's revisions. */
   state?: RevisionState;
-  /** `left_out_by` names what has left the revision out, such as "the rollback r4 by ann". `base` is the revision from which its own change leads. Both are set only in that list, for a draft that is left out. */
+  /** `left_out_by` names what has left the revision out, such as "the rollback r4 by ann". `base` is the revision from which its own change leads. Both are set only in that list, for a revision that waits to be applied again. */
   left_out_by?: string;
-  /** `left_out_by` names what has left the revision out, such as "the rollback r4 by ann". `base` is the revision from which its own change leads. Both are set only in that list, for a draft that is left out. */
+  /** `left_out_by` names what has left the revision out, such as "the rollback r4 by ann". `base` is the revision from which its own change leads. Both are set only in that list, for a revision that waits to be applied again. */
   base?: number;
   /** `unchanged` says that the edit changed nothing. Revision is the current one then. */
   unchanged: boolean;
@@ -1260,6 +1269,8 @@ export interface Edited {
   more_impacts?: number;
   /** `drafts` lists the revisions that were stored without a rollout and that the edit carries, oldest first. */
   drafts?: Draft[];
+  /** `drops` lists the protections of the current revision that the result lacks, and that no node has yet. */
+  drops?: Impact[];
   /** `diff` compares what the group should run with the result. */
   diff?: Diff;
   /** `rollout` brings the edit to the nodes, together with others of the same time. */
@@ -2134,13 +2145,19 @@ export interface LedgerEntry {
   missing?: string;
 }
 
-/** LeftOutDraft is a draft whose change the current revision of its group lacks after a push, a rollout or a rollback. */
+/** LeftOutDraft is a revision whose change its group lacks after a push, a rollout or a rollback. */
 export interface LeftOutDraft {
   revision: number;
   author?: string;
   message?: string;
-  /** `own` is set in the response to a push if the caller is the draft's author. */
+  /** `own` is set in the response to a push, and in a RolloutPlan, if the caller is its author. */
   own?: boolean;
+  /** `live` is set if it was no draft, because a rollout has brought it to the nodes. */
+  live?: boolean;
+  /** `base` is the revision from which its own change leads. */
+  base?: number;
+  /** `loses` names a protection that only this draft has. It says what a change without the draft does, and begins with a verb. */
+  loses?: string;
 }
 
 /** License answers GET /v1/license. */
@@ -2443,7 +2460,7 @@ export interface NewRevocations {
 /** NewRollout is the body of POST /v1/groups/{g}/rollouts. Only `revision` must be set. */
 export interface NewRollout {
   revision: number;
-  /** `strategy` is "all" or "steps"; empty means "all". */
+  /** `strategy` is "all" or "steps". Empty means "steps", unless an AtOnceReason holds. */
   strategy?: string;
   /** `steps` of strategy "steps"; empty means the default: one node, 10 %, 50 % and all, each with a bake of two minutes, except for steps that add no node. */
   steps?: NewStep[];
@@ -2453,9 +2470,9 @@ export interface NewRollout {
   when_busy?: string;
   /** `expect` lists intended effects of the revision, such as "rate_limit" or "authentication". They do not fail the rollout. */
   expect?: string[];
-  /** `accept` gives consent to lose protections or checks. An item is the Kind of an Impact, or KIND:SUBJECT for one of them. */
+  /** `accept` gives consent to some effects, such as a lost protection. An item is the Kind of an Impact, or KIND:SUBJECT for one of them. */
   accept?: string[];
-  /** `consent` accepts all such losses, and in a group that requires previews also what the revision's preview has found. */
+  /** `consent` accepts all such effects, and in a group that requires previews also what the revision's preview has found. */
   consent?: boolean;
   /** `skip_preview` is a reason for rolling out without a required preview. The audit log keeps it. */
   skip_preview?: string;
@@ -3397,9 +3414,9 @@ export interface Revision {
   commit_url?: string;
   /** `state` is set only in the list of a group's revisions. */
   state?: RevisionState;
-  /** `left_out_by` names what has left the revision out, such as "the rollback r4 by ann". `base` is the revision from which its own change leads. Both are set only in that list, for a draft that is left out. */
+  /** `left_out_by` names what has left the revision out, such as "the rollback r4 by ann". `base` is the revision from which its own change leads. Both are set only in that list, for a revision that waits to be applied again. */
   left_out_by?: string;
-  /** `left_out_by` names what has left the revision out, such as "the rollback r4 by ann". `base` is the revision from which its own change leads. Both are set only in that list, for a draft that is left out. */
+  /** `left_out_by` names what has left the revision out, such as "the rollback r4 by ann". `base` is the revision from which its own change leads. Both are set only in that list, for a revision that waits to be applied again. */
   base?: number;
 }
 
@@ -3470,6 +3487,8 @@ export interface RollbackPlan {
   refusals?: NodeRefusal[];
   /** `left_out` lists the drafts that it would leave out, oldest first. */
   left_out?: LeftOutDraft[];
+  /** `undoes` lists the changes that it would take off the nodes, oldest first. */
+  undoes?: LeftOutDraft[];
 }
 
 /** Rollout brings a group from one revision to another, or restarts its nodes one after the other (strategy "restart"). */
@@ -3508,6 +3527,12 @@ export interface Rollout {
   preview_waived?: string;
   /** `way_back` is set if it has the content that a rollback would have chosen. Responses with the status 401 or 403 then do not fail it, and the revision that it leaves counts as rolled back. */
   way_back?: boolean;
+  /** `at_once` says why the manager has chosen the strategy "all". */
+  at_once?: AtOnceReason;
+  /** `unreached` is set while it runs, no node has its revision, and all nodes are away. */
+  unreached?: boolean;
+  /** `undoes` lists the changes by others that the group ran, and that it takes off the nodes, oldest first. */
+  undoes?: LeftOutDraft[];
   /** `left_out` lists the drafts that its start, abort or failure has left out, until they are applied again or dropped. The list of rollouts lacks it. */
   left_out?: LeftOutDraft[];
   /** `report` compares before and after; it is written when a rollout ends. */
@@ -3525,6 +3550,21 @@ export interface RolloutList {
 
 /** RolloutPhase is the one word for where a rollout stands. It is its RolloutState, unless a further fact matters more. */
 export type RolloutPhase = "queued" | "running" | "paused" | "rolling_back" | "completed" | "failed" | "aborted" | "superseded" | "asking" | "averted";
+
+/** RolloutPlan says what a rollout of a revision would do now. */
+export interface RolloutPlan {
+  group: string;
+  /** `from` is the Target of the group, which the rollout would replace with `to`. */
+  from: number;
+  /** `from` is the Target of the group, which the rollout would replace with `to`. */
+  to: number;
+  /** `at_once` is empty if a rollout without a strategy would go in steps. */
+  at_once?: AtOnceReason;
+  /** `undoes` and `left_out` are as in Rollout. */
+  undoes?: LeftOutDraft[];
+  /** `undoes` and `left_out` are as in Rollout. */
+  left_out?: LeftOutDraft[];
+}
 
 /** RolloutReport compares the group before a rollout with after it. */
 export interface RolloutReport {

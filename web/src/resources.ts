@@ -436,5 +436,5 @@ export function needs(s: NeedsOf): Need[] {
 function rolloutFormNeeds(group: string, query: URLSearchParams, data: NeedsOf["data"]): Need[] {
   const to = Number(query.get("rollout"));
   const desired = loaded(data, groupsPath).body?.items?.find((g) => g.name === group)?.desired ?? 0;
-  return to > 0 && desired > 0 && to !== desired ? [{ path: structuralDiffPath(group, desired, to), every: 0 }] : [];
+  return to > 0 && to !== desired ? [{ path: structuralDiffPath(group, desired, to), every: 0 }] : [];
 }

@@ -2,18 +2,28 @@ package findings
 
 import "github.com/binnacle-project/binnacle/api"
 
-// Harms lists what an operator must consent to before a rollout. Each entry follows "the change".
-func Harms(d api.Diff, verdict api.PreviewVerdict) (harms []string) {
-	if verdict == api.PreviewBreaking {
-		harms = append(harms, "has breaking differences in its preview")
-	}
-	if d.RemovesTraffic {
-		harms = append(harms, "removes an endpoint that has traffic")
+// NeedingConsent returns the effects of a change that an operator must consent to, the removals of endpoints in use first.
+func NeedingConsent(d api.Diff) (effects []api.Impact) {
+	for _, e := range d.Endpoints {
+		if e.Change == "removed" && e.Traffic != nil && e.Traffic.Requests > 0 {
+			effects = append(effects, api.Impact{Kind: api.ImpactEndpointRemoved, Subject: e.Endpoint, Text: "removes " + e.Endpoint + ", which has traffic"})
+		}
 	}
 	for _, i := range d.Impacts {
 		if i.NeedsConsent {
-			harms = append(harms, i.Text)
+			effects = append(effects, i)
 		}
+	}
+	return effects
+}
+
+// Harms describes such effects, and the verdict of a preview if that needs consent too. Each entry follows "the change".
+func Harms(effects []api.Impact, verdict api.PreviewVerdict) (harms []string) {
+	if verdict == api.PreviewBreaking {
+		harms = append(harms, "has breaking differences in its preview")
+	}
+	for _, i := range effects {
+		harms = append(harms, i.Text)
 	}
 	return harms
 }

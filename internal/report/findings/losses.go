@@ -12,30 +12,34 @@ import (
 )
 
 // A loss is an impact that lets requests in which were refused. No gate notices it, so every rollout needs consent
-// to it. An acceptance gives that for one loss, as KIND:SUBJECT, or for all of a KIND.
+// to it. An acceptance gives consent to one loss or other effect, as KIND:SUBJECT, or to all of a KIND.
 
-var lossKinds = []string{api.ImpactProtectionLost, api.ImpactCheckLost}
+var (
+	lossKinds     = []string{api.ImpactProtectionLost, api.ImpactCheckLost}
+	acceptedKinds = append(slices.Clone(lossKinds), api.ImpactEndpointRemoved, api.ImpactForwardingLost, api.ImpactOriginLost,
+		api.ImpactTimeoutExceeded, api.ImpactOtherGroup, api.ImpactKeyRemoved, api.ImpactKeyRestricted)
+)
 
 // IsLoss reports whether an impact loses a protection or a check.
 func IsLoss(i api.Impact) bool { return slices.Contains(lossKinds, i.Kind) }
 
-// AcceptsLosses reports whether a text is an acceptance.
-func AcceptsLosses(text string) bool {
+// IsAcceptance reports whether a text is an acceptance.
+func IsAcceptance(text string) bool {
 	kind, subject, hasSubject := strings.Cut(text, ":")
-	return slices.Contains(lossKinds, kind) && (!hasSubject || strings.TrimSpace(subject) != "")
+	return slices.Contains(acceptedKinds, kind) && (!hasSubject || strings.TrimSpace(subject) != "")
 }
 
 // CheckAcceptances returns an error for the first text that is no acceptance.
 func CheckAcceptances(texts []string) error {
 	for _, text := range texts {
-		if !AcceptsLosses(text) {
-			return fmt.Errorf("want %s, alone or with a subject as in 'protection_lost:GET /orders', but got %.80q", strings.Join(lossKinds, " or "), text)
+		if !IsAcceptance(text) {
+			return fmt.Errorf("want one of %s, alone or with a subject as in 'protection_lost:GET /orders', but got %.80q", strings.Join(acceptedKinds, ", "), text)
 		}
 	}
 	return nil
 }
 
-// Acceptances returns the narrowest acceptances of losses.
+// Acceptances returns the narrowest acceptances of some effects.
 func Acceptances(losses []api.Impact) (all []string) {
 	for _, i := range losses {
 		all = append(all, i.Kind+":"+i.Subject)
@@ -44,7 +48,7 @@ func Acceptances(losses []api.Impact) (all []string) {
 	return slices.Compact(all)
 }
 
-// Unaccepted returns the impacts without the losses that are accepted.
+// Unaccepted returns the impacts without those that are accepted.
 func Unaccepted(impacts []api.Impact, acceptances []string) []api.Impact {
 	const all = ""
 
@@ -54,17 +58,17 @@ func Unaccepted(impacts []api.Impact, acceptances []string) []api.Impact {
 		accepted[[2]string{kind, route.Identity(strings.TrimSpace(subject))}] = true
 	}
 	return slices.DeleteFunc(slices.Clone(impacts), func(i api.Impact) bool {
-		return IsLoss(i) && (accepted[[2]string{i.Kind, all}] || accepted[[2]string{i.Kind, route.Identity(i.Subject)}])
+		return accepted[[2]string{i.Kind, all}] || accepted[[2]string{i.Kind, route.Identity(i.Subject)}]
 	})
 }
 
-// AcceptFlags returns the flags that accept losses. If there are many, they name the kinds.
+// AcceptFlags returns the flags that accept some effects. If there are many, they name the kinds.
 func AcceptFlags(losses []api.Impact) string {
-	const maxFlags = 5
+	const maxFlags = 20
 
 	values := Acceptances(losses)
 	if len(values) > maxFlags {
-		values = slices.DeleteFunc(slices.Clone(lossKinds), func(kind string) bool {
+		values = slices.DeleteFunc(slices.Clone(acceptedKinds), func(kind string) bool {
 			return !slices.ContainsFunc(losses, func(i api.Impact) bool { return i.Kind == kind })
 		})
 	}

@@ -221,3 +221,23 @@ func HasEnterpriseBlocks(source *krakendfile.File) bool {
 		return needs(e.ExtraConfig, atEndpoint) || slices.ContainsFunc(e.Backend, func(b *config.Backend) bool { return needs(b.ExtraConfig, atBackend) })
 	})
 }
+
+// EditionOf returns the edition of KrakenD that a file is written for.
+func EditionOf(source *krakendfile.File) Gateway {
+	if HasEnterpriseBlocks(source) {
+		return Enterprise
+	}
+	return Community
+}
+
+// Parse returns nil for what is no configuration of a gateway, or has faults.
+func Parse(raw []byte) *krakendfile.File {
+	source, err := krakendfile.NewSource("", raw)
+	if err != nil {
+		return nil
+	}
+	if f := krakendfile.Read(source, krakendfile.ToCheck); len(f.Faults) == 0 {
+		return f
+	}
+	return nil
+}

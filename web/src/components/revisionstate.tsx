@@ -8,7 +8,7 @@ const MEANINGS: Record<RevisionState, string> = {
   desired: "The gateways should run it.",
   rolling_out: "A rollout of it is under way or queued.",
   draft: "It was stored without a rollout, and the next edit carries it.",
-  left_out: "It was a draft, and waits to be applied again or dropped.",
+  left_out: "A push or a rollout went on without its change, which waits to be applied again or dropped.",
   set_aside: "It was refused or dropped, and edits do not build on it.",
   failed: "Its last rollout failed.",
   rolled_back: "A rollback, a revert or an abort has left it.",
@@ -34,13 +34,27 @@ export function DraftName({ draft }: { draft: LeftOutDraft }) {
   );
 }
 
-export function LeftOutDrafts({ drafts, verb }: { drafts: readonly LeftOutDraft[] | null | undefined; verb: string }) {
+export function LeftOutDrafts({
+  drafts,
+  verb,
+  testid = "left-out",
+}: {
+  drafts: readonly LeftOutDraft[] | null | undefined;
+  verb: string;
+  testid?: string;
+}) {
   if (!drafts?.length) return null;
   return (
-    <ul class="impacts" data-testid="left-out">
+    <ul class="impacts" data-testid={testid}>
       {drafts.map((d) => (
         <li key={d.revision}>
           <DraftName draft={d} /> {verb}.
+          {d.loses && (
+            <span class="tone-bad">
+              {" "}
+              Going on without it <Sentence text={d.loses} />.
+            </span>
+          )}
         </li>
       ))}
     </ul>
@@ -52,8 +66,9 @@ export function CarriedDrafts({ drafts }: { drafts: readonly Draft[] | undefined
   return (
     <ul class="impacts" data-testid="carried-drafts">
       {drafts.map((d) => (
-        <li key={d.revision} class={d.harms?.length ? "tone-bad" : undefined}>
-          This includes revision {d.revision} by {d.author || "somebody"}, which was stored without a rollout
+        <li key={d.revision} class={d.harms?.length || d.undone ? "tone-bad" : undefined}>
+          This {d.undone ? "lacks all or part of" : "includes"} revision {d.revision} by {d.author || "somebody"}, which
+          was stored without a rollout
           {d.message && ` (${d.message})`}.
           {d.harms?.map((harm) => (
             <span key={harm}>

@@ -22,6 +22,10 @@ interface Kind {
   needs?: Record<string, string>;
   /** An empty field or a zero turns a protection off. */
   protects?: boolean;
+  /** Its block has an effect without any key. */
+  keepsBlock?: boolean;
+  /** Tells it from another field with the same key. */
+  id?: string;
 }
 
 const HOUR = 3600;
@@ -55,15 +59,16 @@ export function EndpointForm({ text, stored, nodes, readOnly, onChange }: Props)
   const get = (path: Path): unknown => valueAt(endpoint, path);
   const set = (path: Path, value: unknown): void => onChange(withValue(text, path, value));
   const before = parsed(stored);
-  const field = (label: string, path: Path, example: string, { read, check, needs = {}, protects }: Kind = TEXT) => {
+  const field = (label: string, path: Path, example: string, { read, check, needs = {}, protects, keepsBlock, id }: Kind = TEXT) => {
     const write = (typed: string): void => {
       let next = withValue(text, path, typed === "" ? undefined : read(typed));
+      if (keepsBlock && valueAt(parsed(next), path.slice(0, -1)) === undefined) next = withValue(text, path.slice(0, -1), {});
       for (const [key, value] of Object.entries(needs)) if (typed !== "" && get(path.with(-1, key)) === undefined) next = withValue(next, path.with(-1, key), value);
       onChange(next);
     };
     const isOff = get(path) === 0 || (get(path) === undefined && valueAt(before, path) !== undefined);
     const input = { label, ifEmpty: readOnly ? "" : `e.g. ${example}`, ...(check && { check }), note: protects && isOff && "This turns the protection off." };
-    return <KeyField {...input} id={`field-${path.at(-1)}`} value={[get(path) ?? []].flat().join(", ")} onInput={write} />;
+    return <KeyField {...input} id={`field-${id ?? path.at(-1)}`} value={[get(path) ?? []].flat().join(", ")} onInput={write} />;
   };
   const choice = (label: string, path: Path, options: readonly string[], value = String(get(path) ?? options[0])) => (
     <label class="field narrow">{label}
@@ -77,6 +82,7 @@ export function EndpointForm({ text, stored, nodes, readOnly, onChange }: Props)
   const limit = blockPath(endpoint, "qos/ratelimit/router");
   const scope = [...limit, "@scope"];
   const token = blockPath(endpoint, "auth/validator");
+  const key = blockPath(endpoint, "auth/api-keys");
   return (
     <fieldset class="panel endpointform" disabled={readOnly || !isObject(endpoint)}>
       <legend class="sr">Endpoint</legend>
@@ -117,6 +123,8 @@ export function EndpointForm({ text, stored, nodes, readOnly, onChange }: Props)
             {field("Allowed roles", [...token, "roles"], "admin, staff", { ...LIST, protects: true, needs: { roles_key: "roles" } })}
           </>
         )}
+        {toggle("Require an API key", key, {})}
+        {isObject(get(key)) && field("Roles of the key (empty: any key)", [...key, "roles"], "user", { ...LIST, protects: true, keepsBlock: true, id: "key-roles" })}
       </Part>
       <Part name="Headers and caching">
         {field("Forwarded headers", ["input_headers"], "Accept, Cookie", LIST)}

@@ -1,6 +1,7 @@
 // Changes of a text by lines, and the merge of two sets of them.
 
 import { commonEnds, matchLines } from "../linediff";
+import { formatted, parsed } from "./jsontext";
 import { mergeKeys } from "./mergekeys";
 
 /** Replaces the lines of a base from `from` up to `to`, counted from 0. */
@@ -41,7 +42,22 @@ const addsEndpoint = (c: Change): boolean => c.from === c.to && c.lines.some((l)
 /** Merges two changed copies of base. Where both changed the same value, both versions stand between marks, as in git. */
 export function merge(base: string, mine: string, theirs: string, theirName: string): string {
   const byLines = mergeLines(base, mine, theirs, theirName);
-  return firstConflict(byLines) < 0 ? byLines : (mergeKeys(base, mine, theirs) ?? byLines);
+  const byKeys = mergeKeys(base, mine, theirs);
+  // The merge by lines keeps the layout of both sides.
+  if (!byKeys || (parsed(byLines) !== undefined && !byKeys.addsTwice)) return byLines;
+  // The removal of an entry lays its text out anew.
+  const isLaidOut = changes(byKeys.theirs, byKeys.mine).length > byKeys.conflicts;
+  return isLaidOut
+    ? withMarks(formatted(byKeys.mine), formatted(byKeys.theirs), theirName)
+    : withMarks(byKeys.mine, byKeys.theirs, theirName);
+}
+
+const marked = (mine: readonly string[], theirs: readonly string[], theirName: string): string[] => [OPENS, ...mine, "=======", ...theirs, `>>>>>>> ${theirName}`];
+
+/** Returns one text that has each difference of two as a conflict. */
+function withMarks(mine: string, theirs: string, theirName: string): string {
+  const lines = theirs.split("\n");
+  return applyChanges(theirs, changes(theirs, mine).map((c) => ({ ...c, lines: marked(c.lines, lines.slice(c.from, c.to), theirName) })));
 }
 
 function mergeLines(base: string, mine: string, theirs: string, theirName: string): string {
@@ -60,7 +76,7 @@ function mergeLines(base: string, mine: string, theirs: string, theirName: strin
     const [a, b] = [side(true), side(false)];
     if (a.length === b.length && a.every((line, i) => line === b[i])) return { from, to, lines: a };
     if (list.length === 1 || list.every(addsEndpoint)) return { from, to, lines: list.flatMap((c) => c.lines) };
-    return { from, to, lines: [OPENS, ...a, "=======", ...b, `>>>>>>> ${theirName}`] };
+    return { from, to, lines: marked(a, b, theirName) };
   }));
 }
 

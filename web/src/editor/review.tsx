@@ -1,7 +1,8 @@
 // The two comparisons of the editor: a draft before it is kept, and somebody
 // else's revision before it is merged.
 
-import { useEffect, useRef } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { Sentence } from "../components/impacts";
 import { CarriedDrafts } from "../components/revisionstate";
 import { FINDING_OUT } from "../saverevision";
 import { navigate } from "../navigate";
@@ -30,6 +31,10 @@ function FileChanges({ base, files, name }: { base: Snapshot; files: Files; name
 export function Review({ store, group, session, base }: { store: Store; group: string; session: Session; base: Snapshot }) {
   const { review, renewed, files, message, saving, lost, preview, previewProblem } = session.state;
   const result = typeof preview === "object" ? preview : undefined;
+  const drops = review?.drops?.map((loss) => loss.text) ?? [];
+  // It holds what was agreed to, so that a renewed review with other losses asks again.
+  const [agreed, setAgreed] = useState("");
+  const lacksConsent = agreed !== drops.join() && drops.length > 0;
   const title = useRef<HTMLHeadingElement>(null);
   useEffect(() => {
     title.current?.focus({ preventScroll: true });
@@ -46,6 +51,13 @@ export function Review({ store, group, session, base }: { store: Store; group: s
       <h2 id="review-title" ref={title} tabIndex={-1}>Changes from {revisionName(review?.diff?.from ?? 0)}, which the group should be running now</h2>
       {renewed && <p class="note" role="alert" data-testid="renewed">Revision {base.revision} by {base.about?.author || "somebody else"} has become the current revision. This review now builds on it.</p>}
       <CarriedDrafts drafts={review?.drafts} />
+      {drops.length > 0 && (
+        <div class="problem" role="alert" data-testid="drops">
+          <p>Your draft drops a protection that revision {base.revision} by {base.about?.author || "somebody else"} has, and that no gateway runs yet.</p>
+          <ul class="impacts">{drops.map((text) => <li key={text}>It <Sentence text={text} />.</li>)}</ul>
+          <label><input type="checkbox" checked={!lacksConsent} onChange={(e) => setAgreed(e.currentTarget.checked ? drops.join() : "")} data-testid="agree-drops" /> Save without that protection</label>
+        </div>
+      )}
       {review?.diff && <Structure d={review.diff} />}
       <FileChanges base={base} files={files} name="Your draft" />
       <div class="row">
@@ -60,8 +72,8 @@ export function Review({ store, group, session, base }: { store: Store; group: s
         <input type="text" value={message} maxLength={200} placeholder={review?.message} disabled={saving} onInput={(e) => session.describe(e.currentTarget.value)} data-testid="edit-message" />
       </label>
       <div class="row">
-        <button type="button" class="button button-primary" disabled={saving} onClick={() => void save(true)} data-testid="keep-and-roll-out">Save and roll out…</button>
-        <button type="button" class="button" disabled={saving} onClick={() => void save(false)} data-testid="keep">Save as a revision</button>
+        <button type="button" class="button button-primary" disabled={saving || lacksConsent} onClick={() => void save(true)} data-testid="keep-and-roll-out">Save and roll out…</button>
+        <button type="button" class="button" disabled={saving || lacksConsent} onClick={() => void save(false)} data-testid="keep">Save as a revision</button>
         <span class="aside" role="status" data-testid="saving">{lost ? FINDING_OUT : "Gateways receive it when you roll out this revision or a later edit."}</span>
       </div>
     </section>

@@ -196,7 +196,7 @@ function NewAPIKey({ store, group }: Props) {
   if (!may(store.state.me, action.role, "", group)) return <p class="aside">That needs the role operator.</p>;
   if (doing?.state === "done") {
     const created = doing.body as CreatedAPIKey;
-    return <Secret secret={created.secret} testid="issued-key" onClose={() => store.progress(action.key, undefined)}>The key {created.name} is valid {onNodes(created.coverage)}.</Secret>;
+    return <Secret secret={created.secret} testid="issued-key" onClose={() => store.progress(action.key, undefined)}>The key {created.name} is valid {onNodes(created.coverage)}.{created.protects_nothing && <strong class="tone-warn"> It protects nothing yet, because no endpoint asks for a key. Choose Require an API key in the form of each endpoint that needs one.</strong>}</Secret>;
   }
   return (
     <Form form={form} title="New API key" isUntitled submit={{ label: "Issue", testid: "issue-key" }} action={action}>

@@ -1,4 +1,4 @@
-// The drafts of a group, on its page: those that the next edit carries, and those that were left out.
+// The drafts of a group, on its page: those that the next edit carries, and the changes that were left out.
 
 import { applyDraft, dropDraft } from "../actions";
 import type { Edited, Revision } from "../api";
@@ -13,10 +13,10 @@ export function Drafts({ store }: { store: Store }) {
   const group = useStore(store, (s) => s.route.id);
   const revisions = useData(store, revisionsPath(group)).body?.items ?? [];
   const carried = revisions.filter((r) => r.state === "draft");
-  const leftOut = revisions.filter((r) => r.state === "left_out");
+  const leftOut = revisions.filter((r) => r.left_out_by);
   return (
     <section class="panel form" aria-labelledby="drafts-title" data-testid="drafts">
-      <h2 id="drafts-title">Drafts</h2>
+      <h2 id="drafts-title">{leftOut.length > 0 ? "Changes that no gateway runs" : "Drafts"}</h2>
       {leftOut.map((r) => (
         <LeftOut key={r.number} store={store} draft={r} />
       ))}

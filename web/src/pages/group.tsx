@@ -1,33 +1,27 @@
 // One group: what it should run and what it runs, its revisions, its rollouts.
 
-import { useState } from "preact/hooks";
 import { may } from "../access";
-import { restartGroup, rollBack, startRollout } from "../actions";
-import type { Diff, Node, Revision, Rollout } from "../api";
+import { restartGroup, rollBack } from "../actions";
+import type { Node, Revision, Rollout } from "../api";
 import { Act, Pending, Progress } from "../components/act";
 import type { Column } from "../components/column";
 import { Course, useAnswer } from "../components/course";
 import { Fact, Facts, Gone } from "../components/facts";
-import { Impacts } from "../components/impacts";
 import { Time } from "../components/marks";
 import { More } from "../components/more";
 import { Commit, GitNote } from "../components/revision";
 import { RevisionStateMark } from "../components/revisionstate";
 import { RollbackEffects } from "../components/rollbackeffects";
-import { type Previewing, RolloutPreview } from "../components/rolloutpreview";
-import { draftOfStep, StepFields, stepOf } from "../components/rolloutsteps";
+import { RolloutForm } from "../components/rolloutform";
 import { RolloutMark, RolloutProgress } from "../components/steps";
 import { Table } from "../components/table";
 import { WindowPicker } from "../components/window";
 import { BYTES, COUNT, figure } from "../figure";
-import { Input, Radios } from "../form/fields";
-import { Form } from "../form/form";
-import { useForm } from "../form/state";
-import { exact, NONE, parseTime, plural, rate } from "../format";
+import { NONE, parseTime, plural, rate } from "../format";
 import { navigate } from "../navigate";
-import { groupsPath, loaded, revisionsPath, rolloutsPath, structuralDiffPath } from "../resources";
+import { groupsPath, revisionsPath, rolloutsPath } from "../resources";
 import { diffHref, editHref, endpointsHref, groupHref, rolloutHref, uploadHref, withKey } from "../routes";
-import { DEFAULT_STEPS, isPlainWayBack, reach, reaching, revisionName, spread, stepSize, underWay } from "../rollouts";
+import { spread, underWay } from "../rollouts";
 import { managerNow, type Store, useData, useStore } from "../store";
 import { RolloutList } from "./config";
 import { LaterPage } from "./later";
@@ -101,8 +95,8 @@ export function GroupPage({ store, id }: { store: Store; id: string }) {
           </p>
         )}
       </section>
-      {chosen && <RolloutForm key={chosen.number} store={store} revision={chosen} desired={g.desired} target={g.target ?? undefined} back={back} required={g.require_preview ?? false} size={alive} traffic={rate(g.activity?.requests_per_second)} running={running} />}
-      {revisions.body?.items?.some((r) => r.state === "draft" || r.state === "left_out") && <LaterPage store={store} view="Drafts" />}
+      {chosen && <RolloutForm key={chosen.number} store={store} revision={chosen} group={g} size={alive} running={running} last={own.findLast((r) => r.to === g.target)} />}
+      {revisions.body?.items?.some((r) => r.state === "draft" || r.left_out_by) && <LaterPage store={store} view="Drafts" />}
       <section aria-labelledby="revisions-title">
         <header class="bar"><h2 id="revisions-title">Revisions</h2></header>
         <Pending what="The revisions" state={revisions.state} problem={revisions.problem} has={revisions.body !== undefined}>
@@ -148,86 +142,4 @@ function RevisionTable({ store, group, revisions, desired, current, nodes }: { s
   ];
   const newest = [...revisions].sort((a, b) => b.number - a.number);
   return <Table caption="Revisions" columns={columns} rows={newest} id={(r) => String(r.number)} testid={(r) => `revision-row-${r.number}`} brief empty="No revisions have been uploaded yet. The gateways run their own files." />;
-}
-
-/** Chooses how a revision is brought to the group, and starts it. */
-function RolloutForm({ store, revision, desired, target, back, required, size, traffic, running }: { store: Store; revision: Revision; desired: number; target: number | undefined; back: number | undefined; required: boolean; size: number; traffic: string; running: Rollout | undefined }) {
-  const group = revision.group;
-  const form = useForm(store, "rollout", { values: { strategy: "steps" as "steps" | "all", steps: reaching(DEFAULT_STEPS, size).map(draftOfStep), expected: "" } });
-  const { strategy, expected } = form.value;
-  const steps = form.value.steps.map(stepOf);
-  const diff = useStore(store, (s) => (desired > 0 ? loaded(s.data, structuralDiffPath(group, desired, revision.number)) : undefined));
-  const expect = expected.split(/[\s,]+/).filter(Boolean);
-  const skipsPreview = isPlainWayBack(revision.number, back, running, diff?.body);
-  const previews = desired > 0 && revision.number !== desired && !skipsPreview;
-  const [previewing, setPreviewing] = useState<Previewing>("running");
-  // The dialog shows all that the reader consents to.
-  const consent = required ? skipsPreview || previewing === "shown" : diff?.body?.impacts?.some((i) => i.needs_consent);
-  const action = startRollout(group, { revision: revision.number, strategy, ...(strategy === "steps" && { steps: [...steps] }), ...(expect.length > 0 && { expect }), ...(consent && { consent }) }, target);
-  return (
-    <Form form={form} title={`Roll out revision ${revision.number}`} isUntitled isOpened>
-      <header class="bar">
-        <h2>Roll out revision {revision.number}{revision.message ? `: ${revision.message}` : ""}</h2>
-        <a class="close" href={groupHref(group)}>Close</a>
-      </header>
-      {diff && <DiffSummary group={group} diff={diff.body} problem={diff.state === "failed" ? diff.problem : ""} from={desired} to={revision.number} />}
-      {diff?.body && <Impacts of={diff.body} />}
-      <Radios of={form.field("strategy")} label="Strategy" options={{ steps: "In steps, with gates", all: `To all ${plural(size, "gateway")} at once` }} testid="strategy" />
-      {strategy === "steps" ? (
-        <>
-          <p class="aside">After each step, a gate compares the telemetry of the updated gateways with that of the others. If the gate fails, all updated gateways roll back. If there are too few requests, the rollout waits.</p>
-          <StepFields of={form.field("steps")} nodes={size} />
-        </>
-      ) : (
-        <p class="note">All gateways are updated at once, without a gate. The revision is rolled back only if it crashes workers or most requests fail. Gateways refuse a revision that they cannot build.</p>
-      )}
-      <Input of={form.field("expected")} label="Expected effects, which do not fail the rollout" ifEmpty="none" testid="expect" />
-      <p class="aside">List reasons such as rate_limit, or authentication, empty, redirects, slow, failed_calls or anything. A failed rollout names the value that would have accepted it.</p>
-      <div class="actions">
-        <div class="row">
-          <Act
-            store={store} form={form} action={action} pinned primary disabled={size === 0 || (revision.number !== desired && diff !== undefined && diff.body === undefined && diff.state !== "failed")} testid="start-rollout"
-            incomplete={previews && previewing === "running"}
-            label={strategy === "steps" ? `Start with ${steps[0] ? stepSize(steps[0]) : ""}` : `Roll out to ${plural(size, "gateway")}`} title={`Roll out revision ${revision.number} to ${group}?`}
-            effect={
-              <>
-                <p>
-                  {strategy === "steps" ? <><strong>{steps[0] ? plural(reach(steps[0], size), "gateway") : ""}</strong> of {exact(size)} {reach(steps[0] ?? { bake: 0 }, size) === 1 ? "gets" : "get"} revision {revision.number} first</> : <><strong>{plural(size, "gateway")}</strong> {size === 1 ? "gets" : "get"} revision {revision.number} now</>}, in place of {revisionName(desired)}. The group serves <strong>{traffic}</strong>.
-                </p>
-                {diff?.body?.removes_traffic && <p class="tone-bad">{removed(diff.body)}</p>}
-                {diff?.body && <Impacts of={diff.body} />}
-                {previews && <RolloutPreview revision={revision} tell={setPreviewing} />}
-                {expect.length > 0 && <p>Expected effects: {expect.join(", ")}.</p>}
-                {running && <p class="tone-warn">This replaces the running rollout of revision {running.to}.</p>}
-              </>
-            }
-            after={(d) => d.state === "done" && navigate(store, rolloutHref((d.body as Rollout).id))}
-          />
-          {size === 0 && <span class="aside">No gateway of {group} is alive.</span>}
-        </div>
-        <Progress store={store} of={action.key} />
-      </div>
-    </Form>
-  );
-}
-
-/** Names the endpoints with traffic that a revision takes away. */
-function removed(d: Diff): string {
-  const gone = (d.endpoints ?? []).filter((e) => e.change === "removed" && (e.traffic?.requests ?? 0) > 0);
-  const all = gone.reduce((n, e) => n + (e.traffic?.requests ?? 0), 0);
-  const first = gone[0];
-  return `${plural(gone.length, "endpoint")} with traffic will be removed${first ? ` (${gone.length > 1 ? "including " : ""}${first.endpoint})` : ""}: ${exact(all)} requests in the last 24 h.`;
-}
-
-function DiffSummary({ group, diff, problem, from, to }: { group: string; diff: Diff | undefined; problem: string; from: number; to: number }) {
-  if (!diff) return <p class="aside">{problem ? `Could not compare with revision ${from}: ${problem}.` : `Comparing with revision ${from}…`} <a href={diffHref(group, from, to)}>Compare line by line</a></p>;
-  const count = (change: string): number => (diff.endpoints ?? []).filter((e) => e.change === change).length;
-  const parts = (["added", "changed", "removed"] as const).filter((c) => count(c) > 0).map((c) => `${plural(count(c), "endpoint")} ${c}`);
-  if (diff.service?.length) parts.push(`${plural(diff.service.length, "service setting")} changed`);
-  return (
-    <p>
-      Compared with revision {from}: {parts.length > 0 ? parts.join(", ") : "no functional changes"}. <a href={diffHref(group, from, to)}>Compare</a>
-      {diff.removes_traffic && <strong class="tone-bad"> {removed(diff)}</strong>}
-    </p>
-  );
 }

@@ -51,6 +51,7 @@ export function RolloutPage({ store, id }: { store: Store; id: string }) {
         {r.phase === "averted" && <p class="cause" data-testid="averted"><strong>The gate caught this change at {plural(r.returned?.length ?? 0, "gateway")}, and it was rolled back.</strong></p>}
         {r.reason && <p class={r.phase === "averted" ? "note good" : r.state === "failed" || r.state === "rolling_back" ? "problem bad" : "note"} data-testid="rollout-reason">{sentenceOf(r.reason)}</p>}
         {r.untested && <p class="note" data-testid="untested">Changed, but not tested by any request: {and(r.untested)}.</p>}
+        <LeftOutDrafts drafts={r.undoes} verb="is undone by this rollout" testid="undoes" />
         <LeftOutDrafts drafts={r.left_out} verb="was left out, and waits on the group's page" />
         <Facts>
           <Fact name="Started"><Time at={parseTime(r.started)} now={now} exact /></Fact>

@@ -82,6 +82,7 @@ func (a API) createAPIKey(r *http.Request, body feature.Body[api.NewAPIKey]) (ap
 	}
 	feature.Changed(r.Context(), "API key", "", in.Name)
 	feature.Changed(r.Context(), "roles", "", strings.Join(in.Roles, " "))
+	created.ProtectsNothing = a.Rollout.IsUnenforced(r.Context(), c.group, credentials.Namespace)
 	created.Coverage = a.awaitCoverage(r.Context(), c, change.Position)
 	return created, nil
 }

@@ -25,7 +25,10 @@ type API struct {
 	Rollout *rollout.Service
 }
 
-var fromParam = spec.Query("from", spec.Number, "Refuses the rollback if the group is no longer at this revision.")
+var (
+	fromParam     = spec.Query("from", spec.Number, "Refuses the rollback if the group is no longer at this revision.")
+	revisionParam = spec.Path("n", spec.Number, "The number of a revision.")
+)
 
 // Feature declares the routes.
 func (a API) Feature() feature.Feature {
@@ -37,10 +40,15 @@ func (a API) Feature() feature.Feature {
 		Params:  []spec.Param{spec.Query("from", spec.Number, "The target of the group as you read it. The rollout is refused if it would replace another revision.")},
 		Handler: feature.CreatedWith(a.startRollout),
 	}, {
+		Pattern: "GET /v1/groups/{group}/revisions/{n}/rollout", Role: access.Operator, Scope: feature.OfGroup, Target: feature.Group,
+		ID: "planRollout", Tag: "rollouts", Summary: "Say whose changes a rollout would take off the nodes or leave out", Command: "rollout start REVISION",
+		Params:  []spec.Param{revisionParam},
+		Handler: feature.OK(a.planRollout),
+	}, {
 		Pattern: "POST /v1/groups/{group}/revisions/{n}/set-aside", Role: access.Operator, Scope: feature.OfGroup, Target: feature.Group,
 		ID: "setRevisionAside", Tag: "rollouts", Summary: "Keep a refused revision or a draft out of later edits", Command: "config drop REVISION",
 		Params: []spec.Param{
-			spec.Path("n", spec.Number, "The number of a revision."),
+			revisionParam,
 			spec.Query("drop", spec.Boolean, "Drops a draft for good: the drafts before it stay, and the status does not name it."),
 		},
 		Handler: feature.Done(a.setAside),
@@ -117,14 +125,31 @@ func (a API) startRollout(r *http.Request, body feature.Body[api.NewRollout]) (a
 	return audited(r, ro), nil
 }
 
-func (a API) setAside(r *http.Request) error {
+// revisionOf returns the group and the revision that the path names.
+func revisionOf(r *http.Request) (binnacle.Group, binnacle.Revision, error) {
 	g, err := feature.PathGroup(r)
 	if err != nil {
-		return err
+		return "", 0, err
 	}
 	n, err := strconv.ParseUint(r.PathValue("n"), 10, 64)
 	if err != nil {
-		return httpkit.Fail(http.StatusBadRequest, "the path must have the number of a revision, not %.40q", r.PathValue("n"))
+		return "", 0, httpkit.Fail(http.StatusBadRequest, "the path must have the number of a revision, not %.40q", r.PathValue("n"))
+	}
+	return g, binnacle.Revision(n), nil
+}
+
+func (a API) planRollout(r *http.Request) (api.RolloutPlan, error) {
+	g, n, err := revisionOf(r)
+	if err != nil {
+		return api.RolloutPlan{}, err
+	}
+	return a.Rollout.PlanRollout(r.Context(), g, n, feature.Caller(r.Context()).Name)
+}
+
+func (a API) setAside(r *http.Request) error {
+	g, n, err := revisionOf(r)
+	if err != nil {
+		return err
 	}
 	drops, err := strconv.ParseBool(cmp.Or(r.URL.Query().Get("drop"), "false"))
 	if err != nil {
@@ -134,10 +159,10 @@ func (a API) setAside(r *http.Request) error {
 	if drops {
 		setAside = a.Rollout.DropDraft
 	}
-	if err := setAside(r.Context(), g, binnacle.Revision(n)); err != nil {
+	if err := setAside(r.Context(), g, n); err != nil {
 		return err
 	}
-	feature.Changed(r.Context(), "set_aside", "", binnacle.Revision(n).String())
+	feature.Changed(r.Context(), "set_aside", "", n.String())
 	return nil
 }
 
