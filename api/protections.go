@@ -16,6 +16,6 @@ type Protections struct {
 type ProtectedEndpoint struct {
 	// Endpoint is as in "GET /users/{id}".
 	Endpoint string `json:"endpoint"`
-	// Kinds has names of blocks, such as "auth/api-keys", or of their settings, such as "auth/validator.roles".
+	// Kinds has names of blocks, such as auth/api-keys, or of their settings, such as auth/validator.roles.
 	Kinds []string `json:"kinds"`
 }

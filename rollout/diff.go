@@ -91,7 +91,7 @@ func (df *differ) compare(ctx context.Context, g binnacle.Group, from, to binnac
 		}
 	} else {
 		own = df.reviewOwnFiles(g, raw)
-		d.Note = "the nodes run their own files, which the manager cannot read, so everything is shown as added"
+		d.Note = "the nodes run their own files, of which the manager knows only the protections, so everything is shown as added"
 		d.Note = strings.TrimSuffix(d.Note+"; "+own.gap, "; ")
 	}
 	change := configdiff.Of(old, raw)

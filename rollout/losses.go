@@ -56,7 +56,7 @@ func (df *differ) checkLosses(ctx context.Context, g binnacle.Group, leaves []bi
 	if from != 0 {
 		subject = "the change from revision " + from.String()
 	}
-	p := conflict("group %s needs your consent, because %s %s: if that is intended, add %s (accept), or --yes (consent)",
+	p := conflict("group %s needs your consent, because %s %s: if that is intended, add %s, or --yes (in the API, accept or consent)",
 		g, subject, harm, findings.AcceptFlags(all))
 	p.Type = api.ProblemLostProtection
 	p.Losses = all

@@ -196,9 +196,9 @@ func (pv *previewer) checkReviewed(ctx context.Context, df *differ, rev api.Revi
 	if len(harms) == 0 {
 		return need.waived, nil
 	}
-	advice := "add --yes (consent)"
+	advice := "add --yes (in the API, consent)"
 	if len(effects) == len(harms) {
-		advice = fmt.Sprintf("add %s (accept), or --yes (consent)", findings.AcceptFlags(effects))
+		advice = fmt.Sprintf("add %s, or --yes (in the API, accept or consent)", findings.AcceptFlags(effects))
 	}
 	if findings.LacksLiveCalls(&p.Preview) {
 		advice = "compare the calls that differ with --preview (live_calls), or " + advice

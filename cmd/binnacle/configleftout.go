@@ -98,16 +98,20 @@ func (r *rolloutFlags) askBeforeUndoing(ctx context.Context, n binnacle.Revision
 	if !r.review.isAttended() {
 		return nil
 	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
 	plan, err := r.review.c.RolloutPlan(ctx, r.review.group, n)
 	if p, refused := errors.AsType[*api.Problem](err); refused && p.Status == http.StatusNotFound { // by a manager of 0.10
 		return nil
 	}
 	drafts := slices.DeleteFunc(plan.LeftOut, func(d api.LeftOutDraft) bool { return d.Own || hasDraft(r.named, d.Revision) })
+	plan.Undoes = slices.DeleteFunc(plan.Undoes, func(d api.LeftOutDraft) bool { return hasDraft(r.named, d.Revision) })
 	if err != nil || len(plan.Undoes)+len(drafts) == 0 {
 		return err
 	}
 	printLeftOut(r.review.cmd.ErrOrStderr(), "! the rollout would undo", plan.Undoes)
 	printLeftOut(r.review.cmd.ErrOrStderr(), "! the rollout would leave out", drafts)
+	r.named = slices.Concat(r.named, plan.Undoes, drafts)
 	return r.review.ask(nil)
 }
 

@@ -234,7 +234,8 @@ func (r *review) allowsLiveCalls(ctx context.Context) bool {
 
 // setAside tells the manager if err has refused revision n, so that no later edit carries it. It returns err.
 func (r *review) setAside(n binnacle.Revision, err error) error {
-	if !errors.Is(err, errNoConsent) {
+	isBehind := r.target != nil && n < *r.target // Edits build on the newer one in any case.
+	if !errors.Is(err, errNoConsent) || isBehind {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(r.cmd.Context(), callTimeout)

@@ -46,6 +46,10 @@ nodes are away. The rollout then goes on, and "binnacle rollout status" shows wh
 			}
 			flags.review.noteTarget(cmd.Context())
 			if flags.review.isWanted() {
+				// This question comes first, because a preview takes a minute.
+				if err := flags.askBeforeUndoing(cmd.Context(), n); err != nil {
+					return flags.review.setAside(n, err)
+				}
 				if err := flags.review.ofRevision(n); err != nil {
 					return flags.review.setAside(n, err)
 				}

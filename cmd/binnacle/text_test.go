@@ -159,7 +159,7 @@ func TestTextStaysText(t *testing.T) {
 		"binnacle deploys wait":   {"--since", "1h"},
 		"binnacle login sso":      {"--device"},
 		"binnacle support-bundle": {filepath.Join(dir, "bundle.tar.gz")},
-		"binnacle revocation add": {"--expires-in", "1h", "jti"}, "binnacle apikey revoke": {wicked},
+		"binnacle revocation add": {"--expires-in", "1h", "jti"}, "binnacle revocation lift": {"jti"}, "binnacle apikey revoke": {wicked},
 
 		"binnacle marks vital": {"/a", "--yes"}, "binnacle marks optional": {"/a", "--yes"}, "binnacle marks remove": {"/a"},
 		"binnacle objectives try": {"--target", "99"}, "binnacle objectives set": {"--target", "99", "--yes"}, "binnacle objectives delete": {"service"},

@@ -90,7 +90,7 @@ func TestFindingsOnLimitsByAddress(t *testing.T) {
 		}
 	}
 	f(``, `"strategy": "ip"`, 0, 1)
-	f(trustedPeer, `"strategy": "ip", "key": "X-Real-Ip"`, 0, 1)
+	f(trustedPeer, `"strategy": "ip", "key": "X-Real-Ip"`, 0, 2) // one for each endpoint
 	f(trustedPeer, `"strategy": "ip", "@ipv6_prefix": 56`, 0, 0)
 	f(`"router": {"forwarded_by_client_ip": false}`, `"strategy": "ip"`, 0, 0)
 	f(trustedPeer, `"strategy": "ip", "@ipv6_prefix": "/64"`, 2, 0) // one for each endpoint

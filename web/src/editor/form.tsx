@@ -86,7 +86,7 @@ export function EndpointForm({ text, stored, nodes, readOnly, onChange }: Props)
   return (
     <fieldset class="panel endpointform" disabled={readOnly || !isObject(endpoint)}>
       <legend class="sr">Endpoint</legend>
-      {!isObject(endpoint) && <p class="note">The form is disabled until the text is a valid JSON object.</p>}
+      {!isObject(endpoint) && <p class="note">The form is disabled until the text is a valid JSON object. If the text shows a conflict, keep one of its values.</p>}
       <Part name="Request">
         {choice("Method", ["method"], METHODS, nameOf(endpoint).method)}
         {field("Path", ["endpoint"], "/users/{id}")}
