@@ -45,6 +45,20 @@ func withEndpoints(n int) string {
 	return `{"version": 3, "endpoints": [` + strings.Join(list, ",") + "]}"
 }
 
+// withBackends returns a file whose endpoints have some backends each, and some parameters in each path.
+func withBackends(endpoints, backends, parameters int) string {
+	var path strings.Builder
+	for i := range parameters {
+		fmt.Fprintf(&path, "/{p%d}", i)
+	}
+	backend := fmt.Sprintf(`{"url_pattern": "/b%s"}`, &path)
+	list := make([]string, endpoints)
+	for i := range list {
+		list[i] = fmt.Sprintf(`{"endpoint": "/%d%s", "backend": [%s]}`, i, &path, strings.Repeat(backend+",", backends-1)+backend)
+	}
+	return `{"version": 3, "host": ["http://a.test"], "endpoints": [` + strings.Join(list, ",") + "]}"
+}
+
 func TestEachReaderHasALimit(t *testing.T) {
 	testkit.Parallel(t)
 	const (
@@ -61,6 +75,10 @@ func TestEachReaderHasALimit(t *testing.T) {
 		"push.json":      padded(withEndpoints(1), 8*mebibyte),
 		"endpoints.json": withEndpoints(testkit.Bulk(20_000, 2_000)),
 		"more.json":      withEndpoints(20_001),
+		"wide.json":      withBackends(2, 200, 200),
+		"wider.json":     withBackends(1, 100_000, 0),
+		"backends.json":  withBackends(10_001, 5, 0),
+		"long.json":      withBackends(1, 1, 60_000),
 		"empty.json":     `{"version": 3, "endpoints": [` + strings.Repeat("{},", 2_500_000) + "{}]}",
 		"values.json":    `{"version": 3, "@a": [` + strings.Repeat("1,", 999_990) + "1]}",
 		"values.yaml":    "version: 3\n'@a': [" + strings.Repeat("1,", 4_000_000) + "1]\n",
@@ -95,6 +113,10 @@ func TestEachReaderHasALimit(t *testing.T) {
 		{check + "huge", over16, refusing},
 		{check + "endpoints.json", "", checking},
 		{check + "more.json", "more than 20,000 endpoints", refusing},
+		{check + "wide.json", "", checking},
+		{check + "wider.json", "more than 200 backends", refusing},
+		{check + "backends.json", "more than 50,000 backends", refusing},
+		{check + "long.json", "more than 200 parameters", refusing},
 		{check + "values.json", "", checking},
 		{check + "empty.json", "more than 1,000,000 values", refusing},
 		{check + "values.yaml", "more than 1,000,000 values", refusing},

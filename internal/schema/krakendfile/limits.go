@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/binnacle-project/binnacle/internal/report/words"
@@ -19,6 +20,10 @@ const (
 	maxValues = 1_000_000
 	// maxEndpoints bounds its endpoints. So many take some seconds and half a gigabyte to check.
 	maxEndpoints = 20_000
+	// maxBackends bounds those of all endpoints, for the same reason.
+	maxBackends = 50_000
+	// The time for an endpoint grows with the square of its backends, and that for a path with the square of its parameters.
+	maxEndpointBackends, maxParameters = 200, 200
 	// maxNesting bounds the levels of a configuration that is checked. An embedded JSON schema has a few dozen.
 	maxNesting = 200
 	// maxDecodedNesting is what encoding/json decodes, so no deeper file has ever started.
@@ -31,6 +36,7 @@ var (
 
 	errManyValues    = fmt.Errorf("the file has more than %s values: divide it among groups of gateways", words.Exact(maxValues))
 	errManyEndpoints = fmt.Errorf("the file has more than %s endpoints: divide them among groups of gateways", words.Exact(maxEndpoints))
+	errManyBackends  = fmt.Errorf("the file has more than %s backends: divide its endpoints among groups of gateways", words.Exact(maxBackends))
 )
 
 // IsTooLarge reports whether an error of NewSource is about the size that a file stands for.
@@ -57,12 +63,42 @@ func beyondLimits(document map[string]any) error {
 	if nestsDeeper(document, maxNesting) {
 		return errTooDeep
 	}
-	for key, value := range document {
-		if list, _ := value.([]any); len(list) > maxEndpoints && strings.EqualFold(key, "endpoints") {
-			return errManyEndpoints
+	endpoints := slices.Concat(membersOf[[]any](document, "endpoints")...)
+	if len(endpoints) > maxEndpoints {
+		return errManyEndpoints
+	}
+	all := 0
+	for i, endpoint := range endpoints {
+		backends := slices.Concat(membersOf[[]any](endpoint, "backend")...)
+		if len(backends) > maxEndpointBackends {
+			return fmt.Errorf("/endpoints/%d has more than %d backends: divide them among endpoints", i, maxEndpointBackends)
+		}
+		all += len(backends)
+		paths := membersOf[string](endpoint, "endpoint")
+		for _, backend := range backends {
+			paths = append(paths, membersOf[string](backend, "url_pattern")...)
+		}
+		if slices.ContainsFunc(paths, hasTooManyParameters) {
+			return fmt.Errorf("/endpoints/%d has a path with more than %d parameters: shorten it", i, maxParameters)
 		}
 	}
+	if all > maxBackends {
+		return errManyBackends
+	}
 	return nil
+}
+
+func hasTooManyParameters(path string) bool { return strings.Count(path, "{") > maxParameters }
+
+// membersOf returns the values of type T that an object has under a name, in any case, as the decoder takes them.
+func membersOf[T any](object any, name string) (found []T) {
+	members, _ := object.(map[string]any)
+	for key, value := range members {
+		if v, ok := value.(T); ok && strings.EqualFold(key, name) {
+			found = append(found, v)
+		}
+	}
+	return found
 }
 
 // indentedBytes estimates the size of a decoded value as indented JSON.
