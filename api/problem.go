@@ -22,6 +22,10 @@ type Problem struct {
 	Losses []Impact `json:"losses,omitempty"`
 }
 
+// ProblemMayBeStored is the Type of the Problem for a change whose fate is unknown. It has status 503, but no
+// Retry-After: read the object before you repeat the change.
+const ProblemMayBeStored = "urn:binnacle:problem:may-be-stored"
+
 // Error returns the detail, or the title where there is none.
 func (p *Problem) Error() string {
 	if p.Detail == "" {

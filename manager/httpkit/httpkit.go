@@ -13,6 +13,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/internal/wait/membudget"
 )
 
 // HandlerFunc is a handler that returns its error to the one adapter that
@@ -38,18 +39,46 @@ func ProblemOf(err error) *api.Problem {
 		return p
 	case errors.As(err, &tooBig):
 		return Fail(http.StatusRequestEntityTooLarge, "the request body is larger than %d bytes", tooBig.Limit)
+	case membudget.IsBusy(err):
+		return Fail(http.StatusServiceUnavailable, "%v", err)
 	case errors.Is(err, state.ErrReadOnly):
 		return Fail(http.StatusInsufficientStorage, "the manager's disk is nearly full: nothing was written; free some space and try again")
 	case errors.Is(err, state.ErrConflict):
 		return Fail(http.StatusConflict, "someone else changed this at the same time: reload it and try again")
-	case errors.Is(err, state.ErrNotLeader):
-		return Fail(http.StatusServiceUnavailable, "the leader changed during this request: check whether it took effect before you retry")
-	case errors.Is(err, state.ErrNoQuorum):
-		return Fail(http.StatusServiceUnavailable, "the control state has no quorum: run `binnacle managers` for details")
-	case errors.Is(err, state.ErrUnavailable), errors.Is(err, context.DeadlineExceeded):
-		return Fail(http.StatusServiceUnavailable, "the control state timed out: try again, or see the manager's log")
+	case interruption(err) != "":
+		return Fail(http.StatusServiceUnavailable, "%s: try again, or run `binnacle managers` for details", interruption(err))
 	}
 	return Fail(http.StatusInternalServerError, "internal error; see the manager's log")
+}
+
+// interruption says why the control state has left a call without an answer, or returns "" for any other error.
+func interruption(err error) string {
+	switch {
+	case errors.Is(err, state.ErrNotLeader):
+		return "the leader changed during this request"
+	case errors.Is(err, state.ErrNoQuorum):
+		return "the control state has no quorum"
+	case errors.Is(err, state.ErrUnavailable), errors.Is(err, context.DeadlineExceeded):
+		return "the control state timed out"
+	}
+	return ""
+}
+
+// OfChange returns the error of a call that changes something. A write that the control state has not answered
+// can still be committed, so its problem must not advise a repeat.
+func OfChange(err error) error {
+	_, isProblem := errors.AsType[*api.Problem](err)
+	if isProblem || interruption(err) == "" {
+		return err
+	}
+	return MayBeStored(interruption(err))
+}
+
+// MayBeStored returns the problem for a change whose fate is unknown.
+func MayBeStored(why string) *api.Problem {
+	p := Fail(http.StatusServiceUnavailable, "%s, and the change may have been stored: look before you repeat it", why)
+	p.Type = api.ProblemMayBeStored
+	return p
 }
 
 // Serve adapts h. A client that has left is no error.
@@ -73,7 +102,8 @@ func WriteProblem(w http.ResponseWriter, p *api.Problem) {
 	h := w.Header()
 	h.Set("Content-Type", api.ProblemType)
 	h.Set("Cache-Control", "no-store")
-	if p.Status == http.StatusServiceUnavailable || p.Status == http.StatusTooManyRequests {
+	isTemporary := p.Status == http.StatusServiceUnavailable || p.Status == http.StatusTooManyRequests
+	if isTemporary && p.Type != api.ProblemMayBeStored {
 		h.Set("Retry-After", strconv.Itoa(5+rand.IntN(10))) // not all in one moment
 	}
 	w.WriteHeader(p.Status)

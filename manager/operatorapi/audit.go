@@ -33,6 +33,9 @@ func (a *API) audited(rt feature.Route, next httpkit.HandlerFunc) httpkit.Handle
 			defer claimed.release()
 		}
 		err := next(w, r.WithContext(ctx))
+		if rt.Changes() && !c.Unchanged {
+			err = httpkit.OfChange(err)
+		}
 		claimed.noteChange(ctx)
 		if p, ok := a.Access.Opened(w.Header()); ok {
 			c.Caller, changes = p, true

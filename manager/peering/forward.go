@@ -113,7 +113,7 @@ func (e *election) forward(w http.ResponseWriter, r *http.Request, leader Peer, 
 		},
 		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) {
 			e.log.Warn("the leader did not respond to a forwarded change", "leader", leader.Name, "path", r.URL.Path, "err", err)
-			failed = httpkit.Fail(http.StatusServiceUnavailable, "the leader %s stopped responding during this request: check whether it took effect before you retry", leader.Name)
+			failed = httpkit.MayBeStored("the leader " + leader.Name + " stopped responding during this request")
 		},
 	}
 	proxy.ServeHTTP(w, r.WithContext(ctx))
