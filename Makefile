@@ -338,6 +338,7 @@ drill-count: TEST = ./e2e TestDrillCount ## Compare the manager's counts with th
 drill-dashboards: TEST = ./grafana TestDrillWideFleet ## Ask every dashboard query of an hour of the wide reference fleet, within the limits of 1 GiB; about ten minutes.
 drill-declared: TEST = ./e2e TestDeclaredGroup ## Scale a declared manager group, lose its volumes, recover and restore it, by flags alone.
 drill-deploys: TEST = ./e2e TestDrillDeploys ## Deploy faults to three stock gateways, rolling and all at once, wait for each verdict, and roll back; five minutes.
+drill-memory: TEST = ./e2e TestDrillMemory ## Give a manager 256 MiB, and the largest exports and queries during an outage; three minutes.
 drill-incidents: TEST = ./e2e TestDrillIncidents ## Play incidents and healthy situations on real processes, and time the summary. SCENES=regexp chooses some; HOLD=name keeps one playing.
 drill-mail: TEST = ./e2e TestDrillMail ## Follow the Compose recipe, stop a backend, and expect one mail and an answer to it at the recovery; four minutes.
 drill-guide: TEST = ./e2e TestDrillGuide ## Follow the first guide with a stock gateway, and print what the guide quotes; five minutes.

@@ -72,13 +72,16 @@ type RefusedSender struct {
 	UserAgent string `json:"user_agent,omitempty"`
 	// Signal is empty if the export did not get far enough to show it.
 	Signal string `json:"signal,omitempty"`
-	// Reason is an identifier such as unauthenticated.
+	// Reason is an identifier such as unauthenticated, or ReasonHoldsUp.
 	Reason string `json:"reason"`
 	// Message says why the latest one was refused, and what to change.
 	Message  string    `json:"message"`
 	Count    int       `json:"count"`
 	LastSeen time.Time `json:"last_seen"`
 }
+
+// ReasonHoldsUp names a sender for which others have had to wait. With a signal, its own export was ended for that.
+const ReasonHoldsUp = "holds_up_others"
 
 // OTLPReceiver says how to send telemetry to a manager.
 type OTLPReceiver struct {

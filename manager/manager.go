@@ -36,6 +36,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/telemetry/activity"
 	tsmetrics "github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 	"github.com/binnacle-project/binnacle/internal/telemetry/traces"
+	"github.com/binnacle-project/binnacle/internal/wait/membudget"
 	"github.com/binnacle-project/binnacle/licensing"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/backup"
@@ -110,6 +111,7 @@ type Manager struct {
 	remotes     remotes
 	replication *replication.Replicator
 	receiver    *otlp.Receiver
+	budget      *membudget.Budget
 	clearText   *cleartext.Guard
 	audit       *audit.Log
 	auditLogs   *audit.Logs
@@ -353,7 +355,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		Consumers: m.consumers, Credentials: m.credentials,
 		SSO: provider, ClusterKey: m.rotator, Group: m.group, Replication: m.replication,
 		Store: m.store, Events: m.events, Access: m.access, Tokens: m.tokens, Registry: m.registry, Keeper: m.keeper,
-		Rollout: m.rollout, Audit: m.audit, Refusals: m.refusals,
+		Rollout: m.rollout, Audit: m.audit, Refusals: m.refusals, Budget: m.budget,
 		Telemetry: m.evidence(), TraceAPI: m.traceAPI(), TraceStore: m.traceStore(), Remotes: m.remotes.status, Limits: usage.Troubles,
 		TraceRetention: m.traceRetention(), UserHeader: m.opts.UserHeader,
 		Cluster: m.authority.Cluster(), Name: m.name, Started: m.started, Flags: o.Flags,

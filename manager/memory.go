@@ -1,11 +1,17 @@
 package manager
 
 import (
+	"context"
 	"log/slog"
 	"math"
+	"runtime"
 	"runtime/debug"
+	"time"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
+
+	"github.com/binnacle-project/binnacle/internal/telemetry/querylimit"
+	"github.com/binnacle-project/binnacle/internal/wait/membudget"
 )
 
 // memoryShare is how much of the container's or the machine's memory the Go
@@ -30,12 +36,44 @@ func LimitMemory(log *slog.Logger) {
 	}
 }
 
-const (
-	// sampleBytes is what a query holds of a sample; a histogram counts as several.
-	sampleBytes = 16
-	// fewestSamples lets the page's own queries pass on the smallest machine.
-	fewestSamples = 1_000_000
-)
+// newBudget returns the memory for exports and queries in progress. It is two fifths of the memory limit, which
+// leaves room for the stores, and for garbage.
+func newBudget(memory int64) *membudget.Budget { return membudget.New(memory / 5 * 2) }
+
+// endViewsFrom is the share of the memory limit from which a live heap ends the queries of viewers.
+const endViewsFrom = 0.9
+
+// lookAgainAfter is how long a high figure of the live heap stands, if large requests may have caused it.
+const lookAgainAfter = 2 * time.Second
+
+// guardMemory ends the queries of viewers whenever a garbage collection leaves too little. The engine of PromQL
+// counts samples, but not all that it builds from them.
+//
+// It also repeats a collection that has met large requests. Its figure refuses work, so no other might follow soon.
+func (m *Manager) guardMemory(ctx context.Context) error {
+	var again <-chan time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-nextCollection():
+		case <-again:
+			runtime.GC()
+		}
+		now := readMemory()
+		share := float64(now.inUse()) / float64(now.limit)
+		if share > endViewsFrom {
+			m.budget.EndViews()
+		}
+		again = nil
+		if share > seriesShare && float64(now.inUse()-m.budget.Passing()) < seriesShare*float64(now.limit) {
+			again = time.After(lookAgainAfter)
+		}
+	}
+}
+
+// fewestSamples lets the page's own queries pass on the smallest machine.
+const fewestSamples = 1_000_000
 
 // maxSamples is --query-max-samples, or less where as many queries as may run at
 // once could take more than a third of the memory limit.
@@ -43,18 +81,8 @@ func (o Options) maxSamples(memory int64) int {
 	if memory <= 0 || memory == math.MaxInt64 {
 		return o.QueryMaxSamples
 	}
-	fit := memory / 3 / sampleBytes / int64(max(o.QueryConcurrency, 1))
+	fit := memory / 3 / querylimit.SampleBytes / int64(max(o.QueryConcurrency, 1))
 	return int(min(int64(o.QueryMaxSamples), max(fit, fewestSamples)))
-}
-
-// querySlots is --query-concurrency, or less where so many queries with the fewest samples could take more than a
-// third of the memory limit. Two remain, so that no caller can keep the others waiting.
-func (o Options) querySlots(memory int64) int {
-	if memory <= 0 {
-		return o.QueryConcurrency
-	}
-	fit := memory / 3 / sampleBytes / int64(max(o.maxSamples(memory), 1))
-	return int(min(int64(o.QueryConcurrency), max(fit, 2)))
 }
 
 // traceCache returns the size of the trace store's read cache: its default, or less under a small memory limit.
@@ -72,9 +100,9 @@ const (
 )
 
 // memoryShort reports whether the heap has no room for new series, unless --metrics-max-series is set.
-func (o Options) memoryShort() bool {
-	live, most := o.seriesHeap()
-	return most > 0 && live > most
+func (m *Manager) memoryShort() bool {
+	live, most := m.opts.seriesHeap()
+	return most > 0 && live > most && live-m.budget.Passing() > most
 }
 
 // seriesHeap returns the live heap, and the size from which new series are refused. That is 0 if there is none.

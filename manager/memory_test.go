@@ -41,12 +41,3 @@ func TestMaxSeries(t *testing.T) {
 		}
 	}
 }
-
-func TestQuerySlots(t *testing.T) {
-	o := DefaultOptions()
-	for memory, want := range map[int64]int{math.MaxInt64: 8, 4 << 30: 8, 410 << 20: 8, 205 << 20: 4, 64 << 20: 2} {
-		if got := o.querySlots(memory); got != want {
-			t.Errorf("querySlots with %d bytes: got %d; want %d", memory, got, want)
-		}
-	}
-}

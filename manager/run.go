@@ -61,6 +61,7 @@ func (m *Manager) Run(ctx context.Context) (err error) {
 	run("copies of audit logs", m.exchangeAuditLogs)
 	run("refused calls", func(ctx context.Context) error { m.refusals.Run(ctx); return nil })
 	run("garbage collector", m.tuneGC)
+	run("memory", m.guardMemory)
 	if m.dns != nil {
 		run("DNS", m.dns.Run)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/storage/diskspace"
 	tsmetrics "github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 	"github.com/binnacle-project/binnacle/internal/telemetry/traces"
+	"github.com/binnacle-project/binnacle/internal/wait/membudget"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/keys/restore"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/pipeline"
@@ -28,20 +29,21 @@ func (m *Manager) openTelemetry(ctx context.Context) error {
 		return fmt.Errorf("--traces-sample: %w", err)
 	}
 	memory := debug.SetMemoryLimit(-1)
+	m.budget = newBudget(memory)
 	m.pipeline, err = pipeline.Open(ctx, pipeline.Options{
 		MetricsStore: tsmetrics.Options{
 			Retention: max(o.MetricsRetention, minMetricsRetention), Discard: o.MetricsRetention == 0,
 			History: o.trafficHistory(), Histograms: o.MetricsHistograms, MaxBytes: o.MetricsMaxBytes,
-			MaxSeries: o.maxSeries(memory), MaxSeriesPerInstance: o.MetricsMaxSeriesPerNode, MemoryShort: o.memoryShort,
-			Query: tsmetrics.QueryLimits{MaxSamples: o.maxSamples(memory), Timeout: o.QueryTimeout, Concurrency: o.querySlots(memory)},
+			MaxSeries: o.maxSeries(memory), MaxSeriesPerInstance: o.MetricsMaxSeriesPerNode, MemoryShort: m.memoryShort,
+			Query: tsmetrics.QueryLimits{MaxSamples: o.maxSamples(memory), Timeout: o.QueryTimeout, Concurrency: o.QueryConcurrency},
 			Rules: m.ruleGroups, Aged: m.date.Aged,
 		},
 		TraceStore: traces.Options{
 			Retention: max(o.TracesRetention, minTracesRetention), MaxBytes: o.TracesMaxBytes,
-			Queries: o.QueryConcurrency, CacheBytes: traceCache(memory), Aged: m.date.Aged,
+			Queries: o.QueryConcurrency, CacheBytes: traceCache(memory), ReadBytes: m.budget.Most(membudget.Views), Aged: m.date.Aged,
 			Sampling: traces.Sampling{Rules: rules, Window: o.TracesSampleWindow, MaxBytes: o.TracesSampleBytes},
 		},
-		Receiver:      otlp.Options{MaxBytes: o.MaxRequestBytes, NodeOf: m.nodeOfProgram, AdmitExposed: m.admitExposed},
+		Receiver:      otlp.Options{MaxBytes: o.MaxRequestBytes, Budget: m.budget, NodeOf: m.nodeOfProgram, AdmitExposed: m.admitExposed},
 		DiscardsSpans: o.TracesRetention == 0, KeepsCredentials: o.TracesKeepCredentials, UserHeader: o.UserHeader,
 		Secret:   m.secretFor("masked series"),
 		Grouping: senders.Grouping{Single: o.SingleUnmanagedGroup, Split: o.SplitUnmanagedGroup, Ephemeral: o.EphemeralEnvironments},

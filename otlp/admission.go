@@ -7,6 +7,8 @@ import (
 	rm "runtime/metrics"
 	"sync/atomic"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/wait/membudget"
 )
 
 // admission is the admission control. It acts before a request's body is read. It refuses the request if
@@ -18,14 +20,16 @@ type admission struct {
 	// turns has an element for each HTTP request in flight. Those that wait get theirs in order of arrival.
 	turns   chan struct{}
 	waiting atomic.Int64
-	// calls counts the gRPC calls in flight. They wait later, in enterReading.
-	calls atomic.Int64
+	// calls counts the gRPC calls in flight.
+	calls  atomic.Int64
+	budget *membudget.Budget
 
 	busy    *busyMeters
 	soft    uint64 // bytes of live heap; 0 is no limit
 	checked atomic.Int64
-	short   atomic.Bool
-	live    func() uint64
+	// isShort says that the heap is above soft, and staysShort that it is also without the large requests in progress.
+	isShort, staysShort atomic.Bool
+	live                func() uint64
 }
 
 // memoryInterval is how old a reading of the heap may be. Reading costs about
@@ -36,12 +40,14 @@ const (
 	// turnWait is how long a request may wait for its turn. It leaves half of an exporter's usual ten seconds
 	// for the work.
 	turnWait = 5 * time.Second
+	// slowTurnWait is how long it waits before it has a slow request ended.
+	slowTurnWait = time.Second
 	// waitersPerTurn bounds the requests that wait, as a multiple of those in flight.
 	waitersPerTurn = 8
 )
 
-func newAdmission(maxInFlight int, soft int64, busy *busyMeters) *admission {
-	g := &admission{turns: make(chan struct{}, maxInFlight), live: liveHeap, busy: busy}
+func newAdmission(maxInFlight int, soft int64, busy *busyMeters, budget *membudget.Budget) *admission {
+	g := &admission{turns: make(chan struct{}, maxInFlight), live: liveHeap, busy: busy, budget: budget}
 	switch {
 	case soft > 0:
 		g.soft = uint64(soft)
@@ -65,8 +71,8 @@ func liveHeap() uint64 {
 }
 
 // enter admits an HTTP request or refuses it as retryable. leave must follow an admission.
-func (g *admission) enter(ctx context.Context, mayWait bool) error {
-	if err := g.memory(); err != nil {
+func (g *admission) enter(ctx context.Context, sig signal, mayWait bool) error {
+	if err := g.memory(sig); err != nil {
 		return err
 	}
 	select {
@@ -86,6 +92,8 @@ func (g *admission) awaitTurn(ctx context.Context) error {
 	if waiting > waitersPerTurn*int64(cap(g.turns)) {
 		return g.full()
 	}
+	look := time.AfterFunc(slowTurnWait, func() { g.budget.EndSlowest() })
+	defer look.Stop()
 	select {
 	case g.turns <- struct{}{}:
 		return nil
@@ -97,19 +105,19 @@ func (g *admission) awaitTurn(ctx context.Context) error {
 }
 
 // check admits a gRPC call or refuses it as retryable. callStats counts the call.
-func (g *admission) check() error {
-	if err := g.memory(); err != nil {
+func (g *admission) check(sig signal) error {
+	if err := g.memory(sig); err != nil {
 		return err
 	}
-	if g.calls.Load() >= int64(cap(g.turns)) {
+	if g.calls.Load() >= int64(cap(g.turns)) && !g.budget.EndSlowest() {
 		return g.full()
 	}
 	return nil
 }
 
-// memory returns a refusal if memory is short.
-func (g *admission) memory() error {
-	if !g.memoryShort() {
+// memory returns a refusal if memory is short. Counts do not suffer for what other requests have taken.
+func (g *admission) memory(sig signal) error {
+	if !g.memoryShort() || sig == metricsSignal && !g.staysShort.Load() {
 		return nil
 	}
 	g.busy.memory.Inc()
@@ -133,7 +141,9 @@ func (g *admission) memoryShort() bool {
 	now := time.Now().UnixNano()
 	last := g.checked.Load()
 	if now-last > int64(memoryInterval) && g.checked.CompareAndSwap(last, now) {
-		g.short.Store(g.live() > g.soft)
+		live := g.live()
+		g.isShort.Store(live > g.soft)
+		g.staysShort.Store(live > g.soft+uint64(g.budget.Passing()))
 	}
-	return g.short.Load()
+	return g.isShort.Load()
 }

@@ -32,7 +32,7 @@ func (r *Receiver) awaitBacklog(ctx context.Context, sig signal, bytes int64) er
 	defer r.parkedBytes.Add(-bytes)
 
 	wait := backlogWait
-	if requests > waitersPerTurn*int64(r.o.MaxInFlight) || held > r.o.DecodeBytes/2 {
+	if requests > waitersPerTurn*int64(r.o.MaxInFlight) || held > r.o.Budget.Size()/2 {
 		wait = 0
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait)

@@ -11,6 +11,8 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/pmetric/pmetricotlp"
 	"go.opentelemetry.io/collector/pdata/ptrace/ptraceotlp"
+
+	"github.com/binnacle-project/binnacle/internal/wait/membudget"
 )
 
 // spanBacklog has no room for spans until a time.
@@ -60,7 +62,7 @@ func TestSpansWaitForTheBacklogWithoutDelayingCounts(t *testing.T) {
 					began := time.Now()
 					r := New(Options{
 						Sink: SinkFuncs{}, Backlog: spanBacklog{began.Add(fullFor)},
-						MaxInFlight: inFlight, MaxBytes: 1 << 20, DecodeBytes: 4 << 20,
+						MaxInFlight: inFlight, MaxBytes: 1 << 20, Budget: membudget.New(4 << 20),
 					})
 					sendSpans, sendCounts := connect(t, r)
 					var all sync.WaitGroup

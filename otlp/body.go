@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/klauspost/compress/gzip"
@@ -76,8 +77,15 @@ func (p *bodyPool) read(ctx context.Context, w http.ResponseWriter, req *http.Re
 	if req.ContentLength > limit {
 		return nil, refuse(tooLarge, "the body has %d bytes, more than %d: send smaller batches", req.ContentLength, limit)
 	}
-	wire := http.MaxBytesReader(w, &deadlineBody{ReadCloser: req.Body, rc: http.NewResponseController(w), stall: p.stall, end: time.Now().Add(p.total)}, limit)
-	switch enc := req.Header.Get("Content-Encoding"); enc {
+	body := &deadlineBody{ReadCloser: req.Body, rc: http.NewResponseController(w), stall: p.stall, end: time.Now().Add(p.total)}
+	return sh.whileReading(func() ([]byte, error) {
+		return p.inflate(ctx, http.MaxBytesReader(w, body, limit), req.Header.Get("Content-Encoding"), limit, sh)
+	}, body.interrupt)
+}
+
+// inflate reads a body or a message in some encoding.
+func (p *bodyPool) inflate(ctx context.Context, wire io.Reader, enc string, limit int64, sh *share) ([]byte, error) {
+	switch enc {
 	case "", "identity":
 		return p.readAll(ctx, wire, limit, sh)
 	case "gzip":
@@ -105,6 +113,14 @@ type deadlineBody struct {
 	stall time.Duration
 	end   time.Time
 	set   time.Time // when the deadline was last extended
+
+	isInterrupted atomic.Bool
+}
+
+// interrupt makes Read fail. It may be called while Read waits.
+func (b *deadlineBody) interrupt(error) {
+	b.isInterrupted.Store(true)
+	_ = b.rc.SetReadDeadline(time.Now()) // as in Read
 }
 
 func (b *deadlineBody) Read(p []byte) (int, error) {
@@ -116,6 +132,9 @@ func (b *deadlineBody) Read(p []byte) (int, error) {
 		}
 		_ = b.rc.SetReadDeadline(by) // a body that supports no deadline cannot stall
 	}
+	if b.isInterrupted.Load() { // The deadline above may have replaced that of interrupt.
+		return 0, os.ErrDeadlineExceeded
+	}
 	n, err := b.ReadCloser.Read(p)
 	if err == io.EOF {
 		// Clear the deadline, because the server keeps reading to notice a
@@ -126,6 +145,9 @@ func (b *deadlineBody) Read(p []byte) (int, error) {
 }
 
 func (p *bodyPool) readGzip(ctx context.Context, wire io.Reader, limit int64, sh *share) ([]byte, error) {
+	if err := sh.grow(ctx, firstRead); err != nil { // The header can be slow too.
+		return nil, err
+	}
 	zr, _ := p.gzip.Get().(*gzip.Reader)
 	if zr == nil {
 		zr = new(gzip.Reader)
@@ -196,7 +218,7 @@ func readError(what string, err error) error {
 	if over, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return refuse(tooLarge, "the body has more than %d bytes: send smaller batches", over.Limit)
 	}
-	if errors.Is(err, context.Canceled) {
+	if _, isRefusal := errors.AsType[*refusal](err); isRefusal || errors.Is(err, context.Canceled) {
 		return err
 	}
 	if errors.Is(err, os.ErrDeadlineExceeded) {

@@ -25,8 +25,8 @@ import (
 // gRPC runs interceptors and unary handlers after it has read the message, which is
 // too late for limits. So we enforce them in three other places. The tap handle sees
 // the headers before the stream exists. The methods are registered as streams, which
-// look the same on the wire and let us act before reading. Our own codec receives
-// the raw bytes, in place of generated services.
+// look the same on the wire and let us act before reading. They read the message
+// in pieces, so that its memory is counted as it arrives: see message.go.
 
 // GRPCServer returns a server for the OTLP services, which authenticates senders
 // with identify. extra adds options such as credentials. The caller starts and stops
@@ -36,10 +36,8 @@ func (r *Receiver) GRPCServer(identify Identify, extra ...grpc.ServerOption) *gr
 		grpc.InTapHandle(r.tap(identify)),
 		grpc.StatsHandler(callStats{r}),
 		grpc.ForceServerCodecV2(codec{encoding.GetCodecV2(proto.Name)}),
-		grpc.MaxRecvMsgSize(int(r.o.MaxBytes)), // on the wire and inflated
 		grpc.MaxConcurrentStreams(100),
-		// This limits the bytes that arrive before a message has a slot in reading.
-		// Once it has one, gRPC opens the window for the whole message.
+		// This limits the bytes that arrive before they are read. gRPC opens the window for each larger read.
 		grpc.StaticStreamWindowSize(64 << 10),
 		grpc.StaticConnWindowSize(1 << 20),
 		grpc.MaxHeaderListSize(16 << 10),
@@ -60,7 +58,7 @@ type originKey struct{}
 type admitted struct {
 	sender Sender
 	origin binnacle.Origin
-	done   context.CancelFunc // cancels the message's timeout
+	done   context.CancelFunc // ends the reading of the message, and its timeout
 }
 
 // tap authenticates the sender, and can refuse it before the stream exists.
@@ -79,13 +77,14 @@ func (r *Receiver) tap(identify Identify) tap.ServerInHandle {
 				s.TLS = &t.State
 			}
 		}
+		sig, isExport := signalOf(info.FullMethodName)
 		o, err := runIdentify(identify, ctx, s)
 		if err == nil {
-			err = r.admission.check()
+			err = r.admission.check(sig)
 		}
 		if err != nil {
 			ref := classify(err)
-			if sig, ok := signalOf(info.FullMethodName); ok {
+			if isExport {
 				r.meters.done(sig, overGRPC, time.Now(), Result{}, ref.reason)
 				r.report(s, sig, ref)
 			}
@@ -218,113 +217,56 @@ func (r *Receiver) serveGRPC(stream grpc.ServerStream, sig signal) (*grpcRespons
 		return nil, none, refuse(unauthenticated, "the sender was not identified")
 	}
 	defer from.done()
-	if err := r.enterReadingWithRoom(ctx, sig); err != nil {
+	if err := r.awaitRoom(ctx, sig); err != nil {
 		return nil, none, err
 	}
-	defer func() { <-r.reading }()
-	sh := r.budget.reserve(from.origin.Peer)
-	defer sh.release()
-	req := &grpcRequest{ctx: ctx, r: r, sig: sig, origin: from.origin, sh: sh}
-	// RecvMsg passes the message's bytes through the codec to grpcRequest.receive.
-	if err := stream.RecvMsg(req); err != nil {
-		return nil, none, classifyReceive(err)
-	}
-	defer r.overload.noteExport(sig, req.began)
-	if req.err != nil {
-		return nil, none, req.err
-	}
-	if err := r.sync(sig); err != nil {
-		return nil, none, err
-	}
-	return &grpcResponse{req.response}, req.res, nil
-}
-
-// enterReadingWithRoom is enterReading for a call that also needs room in the backlog. While the call waits for
-// that, it has no slot and does not count as in flight.
-func (r *Receiver) enterReadingWithRoom(ctx context.Context, sig signal) error {
-	if err := r.enterReading(ctx); err != nil || !r.isBacklogFull(sig) {
-		return err
-	}
-	<-r.reading
-	r.admission.calls.Add(-1)
-	err := r.awaitBacklog(ctx, sig, 0)
-	r.admission.calls.Add(1)
+	sh := r.openShare(from.sender, sig)
+	defer sh.Release()
+	body, err := sh.whileReading(func() ([]byte, error) {
+		return r.bodies.readMessage(ctx, r.o.MaxBytes, sh)
+	}, func(error) { from.done() })
 	if err != nil {
-		return err
+		return nil, none, err
 	}
-	return r.enterReading(ctx)
+	defer r.bodies.put(body)
+	defer r.overload.noteExport(sig, time.Now())
+	b := r.newBatch(sig, len(body))
+	defer b.release()
+	res, err := r.receive(ctx, sig, from.origin, body, false, b, sh)
+	if err != nil {
+		return nil, none, err
+	}
+	response, err := b.response(res, false)
+	if err != nil {
+		return nil, none, err
+	}
+	return &grpcResponse{response}, res, r.sync(sig)
 }
 
-// enterReading waits up to DecodeWait for a slot in r.reading. The caller must
-// release it.
-func (r *Receiver) enterReading(ctx context.Context) error {
-	select {
-	case r.reading <- struct{}{}:
+// awaitRoom waits for room in the backlog. Meanwhile the call does not count as in flight.
+func (r *Receiver) awaitRoom(ctx context.Context, sig signal) error {
+	if !r.isBacklogFull(sig) {
 		return nil
-	default:
 	}
-	start := time.Now()
-	defer r.meters.waits.UpdateDuration(start)
-	wait := time.NewTimer(r.o.DecodeWait)
-	defer wait.Stop()
-	select {
-	case r.reading <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-wait.C:
-		r.meters.busy.reading.Inc()
-		return refuseBusy("%d messages are being read already: try again", cap(r.reading))
-	}
+	r.admission.calls.Add(-1)
+	defer r.admission.calls.Add(1)
+	return r.awaitBacklog(ctx, sig, 0)
 }
 
-// classifyReceive classifies an error that gRPC met while reading a message. gRPC
-// has already sent it to the client.
+// classifyReceive classifies an error that gRPC met on a stream.
 func classifyReceive(err error) error {
 	switch st := grpcstatus.Convert(err); st.Code() {
-	case codes.ResourceExhausted:
-		return refuse(tooLarge, "%s: send smaller batches", st.Message())
-	case codes.Canceled, codes.DeadlineExceeded:
-		return &refusal{reason: gone, err: err}
+	case codes.Canceled, codes.DeadlineExceeded, codes.Unavailable:
+		return &refusal{reason: gone, retry: time.Second, err: err}
 	default:
 		return refuse(badRequest, "%s", st.Message())
-	}
-}
-
-// grpcRequest is what the codec decodes into.
-type grpcRequest struct {
-	ctx    context.Context // of this one call; the codec's signature has none
-	r      *Receiver
-	sig    signal
-	origin binnacle.Origin
-	sh     *share
-
-	began    time.Time // when its message had been read
-	res      Result
-	response []byte
-	err      error // kept here, since gRPC would flatten it to INTERNAL
-}
-
-// receive processes the message. Its bytes are valid only during the call.
-func (q *grpcRequest) receive(data mem.BufferSlice) {
-	q.began = time.Now()
-	if q.err = q.sh.grow(q.ctx, int64(data.Len())); q.err != nil {
-		return
-	}
-	buf := data.MaterializeToBuffer(mem.DefaultBufferPool())
-	defer buf.Free()
-	b := q.r.newBatch(q.sig, buf.Len())
-	defer b.release()
-	q.res, q.err = q.r.receive(q.ctx, q.sig, q.origin, buf.ReadOnlyData(), false, b, q.sh)
-	if q.err == nil {
-		q.response, q.err = b.response(q.res, false)
 	}
 }
 
 // grpcResponse is an encoded answer.
 type grpcResponse struct{ body []byte }
 
-// codec carries our own request and response types, and any other service's
+// codec carries our own responses, and any other service's
 // messages by protobuf's own codec.
 type codec struct{ encoding.CodecV2 }
 
@@ -333,12 +275,4 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 		return mem.BufferSlice{mem.SliceBuffer(resp.body)}, nil
 	}
 	return c.CodecV2.Marshal(v)
-}
-
-func (c codec) Unmarshal(data mem.BufferSlice, v any) error {
-	if req, ok := v.(*grpcRequest); ok {
-		req.receive(data)
-		return nil
-	}
-	return c.CodecV2.Unmarshal(data, v)
 }

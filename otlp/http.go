@@ -114,7 +114,7 @@ func (h *httpHandler) serve(w http.ResponseWriter, req *http.Request, json bool)
 		return nil, none, errLogs
 	}
 	mayWait := h.sig == metricsSignal || !h.r.IsOverloaded()
-	if err := h.r.admission.enter(ctx, mayWait); err != nil {
+	if err := h.r.admission.enter(ctx, h.sig, mayWait); err != nil {
 		return nil, none, spooledBy(origin, err)
 	}
 	hasTurn := true
@@ -123,8 +123,8 @@ func (h *httpHandler) serve(w http.ResponseWriter, req *http.Request, json bool)
 			h.r.admission.leave()
 		}
 	}()
-	sh := h.r.budget.reserve(origin.Peer)
-	defer sh.release()
+	sh := h.r.openShare(senderOf(req), h.sig)
+	defer sh.Release()
 	body, err := h.r.bodies.read(ctx, w, req, h.r.o.MaxBytes, sh)
 	if err != nil {
 		if errors.Is(err, os.ErrDeadlineExceeded) {
@@ -137,7 +137,7 @@ func (h *httpHandler) serve(w http.ResponseWriter, req *http.Request, json bool)
 	if h.r.isBacklogFull(h.sig) {
 		hasTurn = false
 		h.r.admission.leave()
-		if err := h.r.awaitBacklog(ctx, h.sig, sh.held); err != nil {
+		if err := h.r.awaitBacklog(ctx, h.sig, sh.Held()); err != nil {
 			return nil, none, spooledBy(origin, err)
 		}
 	}

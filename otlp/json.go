@@ -1,6 +1,7 @@
 package otlp
 
 import (
+	"bytes"
 	"context"
 	"encoding/hex"
 	"regexp"
@@ -11,29 +12,41 @@ import (
 // are escaped.
 var idField = regexp.MustCompile(`"(traceId|trace_id|spanId|span_id|parentSpanId|parent_span_id)"\s*:\s*"([^"\\]*)"`)
 
-// withoutBadIDs empties malformed IDs, because the decoder would refuse the whole
+// emptyBadIDs empties malformed IDs in place, because the decoder would refuse the whole
 // request for one. The store then refuses only that span.
-func withoutBadIDs(b []byte) []byte {
-	return idField.ReplaceAllFunc(b, func(field []byte) []byte {
-		m := idField.FindSubmatch(field)
+func emptyBadIDs(b []byte) {
+	for m := idField.FindSubmatchIndex(b); m != nil; m = idField.FindSubmatchIndex(b) {
+		name, value := b[m[2]:m[3]], b[m[4]:m[5]]
 		size := 8
-		if strings.HasPrefix(string(m[1]), "trace") {
+		if bytes.HasPrefix(name, []byte("trace")) {
 			size = 16
 		}
-		if id, err := hex.DecodeString(string(m[2])); err == nil && (len(id) == size || len(id) == 0) {
-			return field
+		id, err := hex.DecodeString(string(value))
+		if err != nil || len(id) != size {
+			copy(b[m[4]:], `"`+strings.Repeat(" ", len(value)))
 		}
-		return []byte(`"` + string(m[1]) + `":""`)
-	})
+		b = b[m[1]:]
+	}
+}
+
+// isAttribute reports whether the text after a brace begins an attribute or its value.
+func isAttribute(b []byte) bool {
+	b, isName := bytes.CutPrefix(bytes.TrimLeft(b, " \t\r\n"), []byte(`"`))
+	if !isName {
+		return false
+	}
+	name, _, _ := bytes.Cut(b, []byte(`"`))
+	return string(name) == "key" || bytes.HasSuffix(name, []byte("Value"))
 }
 
 // jsonCost estimates the bytes of memory that decoding a JSON request takes, and
-// refuses one that is too deep or too costly. It knows no schema: every object
+// refuses one that is too deep or too costly. Every object but an attribute
 // counts as the largest message. It leaves validation to the decoder.
 func jsonCost(b []byte, lim limits) (int64, error) {
 	const (
-		objectCost = 240
-		listCost   = 16
+		objectCost    = 240
+		attributeCost = 64
+		listCost      = 16
 		// A request is 16 levels deep above the values of an attribute, and
 		// each level of those is four in JSON:
 		// {"arrayValue":{"values":[{
@@ -56,7 +69,11 @@ func jsonCost(b []byte, lim limits) (int64, error) {
 			if depth++; depth > max {
 				return 0, tooMany("levels of nested values", lim.depth)
 			}
-			cost += objectCost
+			if isAttribute(b[i+1:]) {
+				cost += attributeCost
+			} else {
+				cost += objectCost
+			}
 		case '}', ']':
 			depth--
 		case ',':
@@ -79,7 +96,8 @@ func throughJSON(ctx context.Context, body []byte, lim limits, sh *share, unmars
 	if err := sh.grow(ctx, cost); err != nil {
 		return nil, err
 	}
-	if err := unmarshal(withoutBadIDs(body)); err != nil {
+	emptyBadIDs(body)
+	if err := unmarshal(body); err != nil {
 		return nil, refuse(badRequest, "the request is not OTLP JSON: %w", err)
 	}
 	again, err := marshal()

@@ -23,10 +23,10 @@ func readInPlace(ctx context.Context, body []byte, lim limits, sh *share, decode
 	omitted, err := decode(body, wire.Limits{
 		Elements: lim.elements, Attributes: lim.attributes, Events: lim.events, Depth: lim.depth,
 		Memory: func(total int64) error {
-			if total += int64(len(body)); total > lim.cost {
+			if total+int64(len(body)) > lim.cost {
 				return tooCostly(lim.cost)
 			}
-			return sh.grow(ctx, total)
+			return sh.grow(ctx, total+sh.stored(body))
 		},
 	})
 	if err != nil {

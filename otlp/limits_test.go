@@ -108,7 +108,8 @@ func TestBombsNeverReachPdata(t *testing.T) {
 			if n := testing.AllocsPerRun(1, func() { decodeWithin(body, b.root, small) }); n > 100 {
 				t.Errorf("decoding made %v allocations; want few", n)
 			}
-			r := newRig(t, Options{MaxElements: small.elements, DecodeBytes: small.cost}, anyone)
+			r := newRig(t, Options{MaxElements: small.elements}, anyone)
+			r.lim.cost = small.cost
 			path := "/v1/" + string(b.root)
 			got := r.post(t, path, mediaProto, "", body)
 			isTrimmed := strings.Contains(got.message, "left out") || b.name == "exemplar" // Those are dropped without a message.

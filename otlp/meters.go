@@ -22,9 +22,8 @@ type meters struct {
 type busyMeters struct {
 	memory   *metrics.Counter // soft memory limit
 	inFlight *metrics.Counter // requests in work
-	reading  *metrics.Counter // gRPC messages being read
-	decoding *metrics.Counter // bytes being decoded
-	peer     *metrics.Counter // bytes of one address
+	decoding *metrics.Counter // the budget of memory
+	slow     *metrics.Counter // the body was slow, and others waited
 	stalled  *metrics.Counter // the body stopped coming
 	overload *metrics.Counter // spans, while metrics wait
 	backlog  *metrics.Counter // the queue to remote storage has no room
@@ -35,8 +34,8 @@ func newBusyMeters(set *metrics.Set) busyMeters {
 		return set.GetOrCreateCounter(fmt.Sprintf("binnacle_otlp_busy_total{cause=%q}", cause))
 	}
 	return busyMeters{
-		memory: one("memory"), inFlight: one("in_flight"), reading: one("reading"),
-		decoding: one("decoding"), peer: one("peer"), stalled: one("stalled"), overload: one("overload"),
+		memory: one("memory"), inFlight: one("in_flight"),
+		decoding: one("decoding"), slow: one("slow"), stalled: one("stalled"), overload: one("overload"),
 		backlog: one("backlog"),
 	}
 }
@@ -95,8 +94,8 @@ func newMeters(set *metrics.Set) *meters {
 // registerGauges registers the gauges that read the receiver's state.
 func (m *meters) registerGauges(r *Receiver) {
 	m.set.GetOrCreateGauge("binnacle_otlp_requests_in_flight", func() float64 { return float64(r.admission.inFlight()) })
-	m.set.GetOrCreateGauge("binnacle_otlp_decoding_bytes", func() float64 { return float64(r.budget.used.Load()) })
-	m.set.GetOrCreateGauge("binnacle_otlp_messages_reading", func() float64 { return float64(len(r.reading)) })
+	m.set.GetOrCreateGauge("binnacle_otlp_decoding_bytes", func() float64 { return float64(r.o.Budget.Used()) })
+	m.set.GetOrCreateGauge("binnacle_otlp_messages_reading", func() float64 { return float64(r.reading.Load()) })
 	m.set.GetOrCreateGauge("binnacle_otlp_memory_short", func() float64 {
 		if r.admission.memoryShort() {
 			return 1

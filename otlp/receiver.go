@@ -12,6 +12,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/wait/membudget"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
@@ -53,13 +54,9 @@ type Options struct {
 	// MaxDepth bounds the nesting of array and map values; deeper ones are left
 	// out. Default 12.
 	MaxDepth int
-	// DecodeBytes limits the estimated memory of all requests being decoded. A
-	// request that does not get its share within DecodeWait is refused as retryable.
-	// One that exceeds the limit alone is refused permanently. One peer gets at most
-	// half. Default 256 MiB.
-	DecodeBytes int64
-	// DecodeWait is how long a request may wait for its share. Default 2 s.
-	DecodeWait time.Duration
+	// Budget is the memory for requests in progress, which the receiver may share with queries. A request
+	// that does not get its share in time is refused as retryable. Default: 256 MiB of its own.
+	Budget *membudget.Budget
 	// SoftMemory is the size of the Go heap, in bytes, above which requests
 	// are refused as retryable before their body is read. 0 means four fifths
 	// of the memory limit of the Go runtime (GOMEMLIMIT), and no check where
@@ -98,11 +95,8 @@ func (o Options) withDefaults() Options {
 	def(&o.MaxEvents, 1000)
 	def(&o.MaxDepth, 12)
 	def(&o.MaxInFlight, 512)
-	if o.DecodeBytes <= 0 {
-		o.DecodeBytes = 256 << 20
-	}
-	if o.DecodeWait <= 0 {
-		o.DecodeWait = 2 * time.Second
+	if o.Budget == nil {
+		o.Budget = membudget.New(256 << 20)
 	}
 	if o.IsNode == nil {
 		o.IsNode = func(binnacle.NodeID) bool { return false }
@@ -127,18 +121,19 @@ type Receiver struct {
 	lim       limits
 	admission *admission
 	overload  overload
-	budget    *budget
 	meters    *meters
 	gather    *gatherer
 	// writers tracks the identities of unmanaged senders of metrics.
 	writers *writers
 	bodies  bodyPool
-	// reading is a semaphore for gRPC messages being read. gRPC inflates them in its
-	// own memory, which the budget cannot count.
-	reading chan struct{}
+	// reading counts the requests whose bodies are being read.
+	reading atomic.Int64
 	// parkedRequests wait for the backlog, and hold parkedBytes of the budget.
 	parkedRequests, parkedBytes atomic.Int64
 }
+
+// decodedTimes is how many times its size a request may take while it is decoded, also under a smaller budget.
+const decodedTimes = 7
 
 // New makes a Receiver. It panics where Options.Sink is nil.
 func New(o Options) *Receiver {
@@ -154,16 +149,14 @@ func New(o Options) *Receiver {
 			attributes: o.MaxAttributes,
 			events:     o.MaxEvents,
 			depth:      o.MaxDepth,
-			cost:       o.DecodeBytes,
+			cost:       max(o.Budget.Most(membudget.Spans), decodedTimes*o.MaxBytes),
 		},
 		meters:  newMeters(o.Metrics),
 		writers: newWriters(),
 		bodies:  bodyPool{total: bodyTime, stall: stallTime},
-		reading: make(chan struct{}, max(4, o.DecodeBytes/o.MaxBytes)),
 	}
-	r.admission = newAdmission(o.MaxInFlight, o.SoftMemory, &r.meters.busy)
-	r.budget = newBudget(o.DecodeBytes, o.DecodeWait, &r.meters.busy, r.meters.waits.UpdateDuration)
-	r.gather = newGatherer(o.Gather, func() bool { return r.budget.used.Load() > r.budget.size/2 })
+	r.admission = newAdmission(o.MaxInFlight, o.SoftMemory, &r.meters.busy, o.Budget)
+	r.gather = newGatherer(o.Gather, func() bool { return o.Budget.Used() > o.Budget.Size()/2 })
 	r.meters.registerGauges(r)
 	return r
 }
@@ -175,6 +168,9 @@ func (r *Receiver) receive(ctx context.Context, sig signal, o binnacle.Origin, b
 	sheds := sig == tracesSignal && r.IsOverloaded()
 	if sheds && !o.SharesQueue {
 		return Result{}, r.deferSpans()
+	}
+	if err := sh.grow(ctx, sh.stored(body)); err != nil {
+		return Result{}, err
 	}
 	if err := r.decode(ctx, body, json, b, sh); err != nil {
 		return Result{}, err

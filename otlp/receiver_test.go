@@ -2,17 +2,16 @@ package otlp
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"net/netip"
 	"runtime"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -31,6 +30,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
+	"github.com/binnacle-project/binnacle/internal/wait/membudget"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
@@ -181,6 +181,7 @@ func TestAnswers(t *testing.T) {
 		res      Result // of the sink
 		err      error  // of the sink
 		opts     Options
+		cost     int64
 
 		code     codes.Code
 		http     int
@@ -212,7 +213,7 @@ func TestAnswers(t *testing.T) {
 		{name: "too many bytes", td: many(100), opts: Options{MaxBytes: 1000}, code: codes.ResourceExhausted, http: 413, message: "than"},
 		{name: "too many elements", td: many(100), opts: Options{MaxElements: 50}, code: codes.ResourceExhausted, http: 413, message: "more than 50 elements"},
 		{name: "too many attributes", td: crowded(), http: 200, message: "left out", kept: 1},
-		{name: "too costly", td: many(1000), opts: Options{DecodeBytes: 100_000}, code: codes.ResourceExhausted, http: 413, message: "to decode"},
+		{name: "too costly", td: many(1000), cost: 100_000, code: codes.ResourceExhausted, http: 413, message: "to decode"},
 		{name: "memory short", td: many(1), opts: Options{SoftMemory: 1}, code: codes.Unavailable, http: 503, retry: time.Second, message: "memory is low"},
 	}
 	for _, tt := range tests {
@@ -223,7 +224,7 @@ func TestAnswers(t *testing.T) {
 					if identify == nil {
 						identify = anyone
 					}
-					if opts.DecodeBytes > 0 {
+					if tt.cost > 0 {
 						// A batch that another test has pooled needs no more memory. Two collections empty a pool.
 						runtime.GC()
 						runtime.GC()
@@ -232,7 +233,9 @@ func TestAnswers(t *testing.T) {
 					opts.Sink = sink
 					td := ptrace.NewTraces()
 					tt.td.CopyTo(td)
-					got := newRig(t, opts, identify).send(t, via, compression, td)
+					r := newRig(t, opts, identify)
+					r.lim.cost = cmp.Or(tt.cost, r.lim.cost)
+					got := r.send(t, via, compression, td)
 					if !strings.Contains(got.message, tt.message) {
 						t.Errorf("message is %q; want %q in it", got.message, tt.message)
 					}
@@ -319,7 +322,7 @@ func TestHTTPOnly(t *testing.T) {
 			t.Errorf("GET: got %d, Allow %q; want 405, POST", resp.StatusCode, resp.Header.Get("Allow"))
 		}
 	})
-	testkit.WaitFor(t, "the decoding budget to be given back", func() bool { return r.budget.used.Load() == 0 })
+	testkit.WaitFor(t, "the decoding budget to be given back", func() bool { return r.o.Budget.Used() == 0 })
 	testkit.WaitFor(t, "all requests to leave", func() bool { return r.admission.inFlight() == 0 })
 }
 
@@ -400,67 +403,17 @@ func TestEveryRequestIsCounted(t *testing.T) {
 	testkit.WaitFor(t, "all requests to leave", func() bool { return r.admission.inFlight() == 0 })
 }
 
-func TestBudget(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		busy := newBusyMeters(metrics.NewSet())
-		waits := 0
-		b := newBudget(100<<20, 20*time.Millisecond, &busy, func(time.Time) { waits++ })
-		peer := func(n byte) netip.Addr { return netip.AddrFrom4([4]byte{10, 0, 0, n}) }
-		one := b.reserve(peer(1))
-		if err := one.grow(t.Context(), 80<<20); err != nil {
-			t.Fatal(err)
-		}
-		two := b.reserve(peer(2))
-		err := two.grow(t.Context(), 30<<20)
-		if ref := classify(err); ref.retry == 0 || busy.decoding.Get() != 1 || waits != 1 {
-			t.Errorf("over the budget: got %v, counted %d, %d waits; want a retryable refusal, counted once", err, busy.decoding.Get(), waits)
-		}
-		one.release()
-		one.release()
-		if err := two.grow(t.Context(), 1000<<20); err != nil || two.held != 100<<20 {
-			t.Errorf("more than the budget: got %v, held %d; want all of it", err, two.held)
-		}
-		two.release()
-		if b.used.Load() != 0 {
-			t.Errorf("used is %d; want 0", b.used.Load())
-		}
-		// One peer gets half, in requests of any number.
-		var shares []*share
-		for err = nil; err == nil && len(shares) < 10; {
-			s := b.reserve(peer(3))
-			shares = append(shares, s)
-			err = s.grow(t.Context(), 20<<20)
-		}
-		if waits != 2 {
-			t.Errorf("%d waits; want the third request to have waited for the first two", waits)
-		}
-		if len(shares) != 3 || classify(err).retry == 0 || busy.peer.Get() != 1 {
-			t.Errorf("request %d of one peer: %v, counted %d; want the third refused, as retryable", len(shares), err, busy.peer.Get())
-		}
-		other := b.reserve(peer(4))
-		if err := other.grow(t.Context(), 20<<20); err != nil {
-			t.Errorf("another peer: %v", err)
-		}
-		for _, s := range append(shares, other) {
-			s.release()
-		}
-		if len(b.peers) != 0 || b.used.Load() != 0 {
-			t.Errorf("after all: peers %v, used %d; want none", b.peers, b.used.Load())
-		}
-	})
-}
-
 func TestTooManyInFlight(t *testing.T) {
 	busyMeters := newBusyMeters(metrics.NewSet())
-	g := newAdmission(1, -1, &busyMeters)
-	if err := g.enter(t.Context(), false); err != nil {
+	g := newAdmission(1, -1, &busyMeters, membudget.New(1<<20))
+	if err := g.enter(t.Context(), metricsSignal, false); err != nil {
 		t.Fatal(err)
 	}
-	if err := g.enter(t.Context(), false); classify(err).reason != busy {
+	if err := g.enter(t.Context(), metricsSignal, false); classify(err).reason != busy {
 		t.Errorf("second: got %v; want busy", err)
 	}
 	g.leave()
-	if err := g.enter(t.Context(), false); err != nil {
+	if err := g.enter(t.Context(), metricsSignal, false); err != nil {
 		t.Errorf("after leaving: %v", err)
 	}
 }
@@ -602,7 +555,7 @@ func FuzzHTTP(f *testing.F) {
 	f.Add(mjs, true, true, "")
 	f.Add(gzipped(pb), false, false, "gzip")
 	f.Add(zstded(mpb), false, true, "zstd")
-	r := New(Options{Sink: SinkFuncs{}, MaxBytes: 1 << 20, DecodeBytes: 8 << 20})
+	r := New(Options{Sink: SinkFuncs{}, MaxBytes: 1 << 20, Budget: membudget.New(8 << 20)})
 	h := r.HTTPHandler(anyone)
 	f.Fuzz(func(t *testing.T, body []byte, asJSON, asMetrics bool, enc string) {
 		path, media := "/v1/traces", mediaProto
@@ -622,7 +575,7 @@ func FuzzHTTP(f *testing.F) {
 		default:
 			t.Fatalf("status %d", w.status)
 		}
-		if r.budget.used.Load() != 0 || r.admission.inFlight() != 0 {
+		if r.o.Budget.Used() != 0 || r.admission.inFlight() != 0 {
 			t.Fatal("the request left something behind")
 		}
 		if r.meters.panics.Get() != 0 {

@@ -15,6 +15,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/binnacle-project/binnacle/api"
 )
 
 // reason is why a request was refused. It decides the HTTP and gRPC codes, and
@@ -33,6 +35,7 @@ const (
 	gone     // the client left, or its time was over
 	internal // our fault, not retryable
 	shed     // retryable; a node takes status 503 for a reason to change its manager
+	holdsUp  // retryable; the body was slow while others waited
 	numReasons
 )
 
@@ -52,6 +55,7 @@ var reasons = [numReasons]struct {
 	gone:            {"gone", http.StatusServiceUnavailable, codes.DeadlineExceeded},
 	internal:        {"internal", http.StatusInternalServerError, codes.Internal},
 	shed:            {"shed", http.StatusTooManyRequests, codes.Unavailable},
+	holdsUp:         {api.ReasonHoldsUp, http.StatusServiceUnavailable, codes.Unavailable},
 }
 
 // refusal is an error with a response code. The sender sees its message.

@@ -12,11 +12,8 @@ import (
 	"time"
 
 	"go.opentelemetry.io/collector/pdata/ptrace/ptraceotlp"
-	"google.golang.org/grpc/codes"
-	grpcstatus "google.golang.org/grpc/status"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
@@ -83,7 +80,7 @@ func TestBodyThatStops(t *testing.T) {
 		if resp := send(1, 0, true); resp.StatusCode != http.StatusOK || kept != 2 {
 			t.Errorf("a slow store: %d, %d batches kept; want 200, 2", resp.StatusCode, kept)
 		}
-		if n := r.budget.used.Load(); n != 0 {
+		if n := r.o.Budget.Used(); n != 0 {
 			t.Errorf("%d bytes of the budget were not given back", n)
 		}
 	})
@@ -104,54 +101,4 @@ func (c *slowConn) Write(b []byte) (int, error) {
 		c.after -= n
 	}
 	return len(b), nil // the rest is lost on the way
-}
-
-// TestMessageThatStops: a gRPC message that never ends holds its place for as
-// long as a message may take, and others wait or are told to come again.
-func TestMessageThatStops(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := newBareRig(t, Options{MaxBytes: 1 << 20, DecodeBytes: 1 << 20, DecodeWait: 100 * time.Millisecond})
-		r.bodies.total = 2 * time.Second
-		srv := r.GRPCServer(anyone)
-		ln := serveInMemory(t, srv.Serve, srv.Stop)
-		const places = 4 // the fewest
-		if cap(r.reading) != places {
-			t.Fatalf("%d places; want %d", cap(r.reading), places)
-		}
-		big := sampleTraces(2000) // some 400 kB
-		answers := make(chan error, places)
-		for range places {
-			cc := ln.dialGRPC(t, 100_000)
-			go func() {
-				_, err := ptraceotlp.NewGRPCClient(cc).Export(t.Context(), ptraceotlp.NewExportRequestFromTraces(big))
-				answers <- err
-			}()
-		}
-		testkit.WaitFor(t, "all read slots in use", func() bool {
-			if len(answers) > 0 {
-				t.Fatal(<-answers)
-			}
-			return len(r.reading) >= places
-		})
-		client, small := ptraceotlp.NewGRPCClient(ln.dialGRPC(t, 1<<20)), ptraceotlp.NewExportRequestFromTraces(sampleTraces(1))
-		_, err := client.Export(t.Context(), small)
-		if a := fromStatus(t, 0, grpcstatus.Convert(err).Proto()); a.code != codes.Unavailable || a.retry == 0 {
-			t.Errorf("while all places are taken: %+v; want UNAVAILABLE with RetryInfo", a)
-		}
-		if n := r.meters.busy.reading.Get(); n != 1 {
-			t.Errorf("reading: counted %d; want 1", n)
-		}
-		for range places {
-			if err := <-answers; grpcstatus.Code(err) != codes.DeadlineExceeded {
-				t.Errorf("a message that never ends: %v; want DEADLINE_EXCEEDED", err)
-			}
-		}
-		if resp, err := client.Export(t.Context(), small); err != nil || resp.PartialSuccess().RejectedSpans() != 0 {
-			t.Errorf("afterwards: %v; want the span accepted", err)
-		}
-		synctest.Wait()
-		if n := r.admission.inFlight(); n != 0 || len(r.reading) != 0 {
-			t.Errorf("%d requests in work, %d being read; want none", n, len(r.reading))
-		}
-	})
 }

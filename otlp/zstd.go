@@ -8,8 +8,8 @@ import (
 	"google.golang.org/grpc/encoding"
 )
 
-// gRPC's compressors are global and can be registered only in init. Ours limits a
-// frame's window, and gRPC limits the output.
+// gRPC's compressors are global and can be registered only in init. gRPC refuses a call
+// whose compressor it lacks, and packs the response with it.
 func init() { encoding.RegisterCompressor(ourZstd) }
 
 var ourZstd = &zstdCompressor{}

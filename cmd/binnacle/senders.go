@@ -102,7 +102,11 @@ func printSenders(w io.Writer, list api.SenderList) {
 		if r.UserAgent != "" {
 			from += " (" + r.UserAgent + ")"
 		}
-		printf(w, "\nRefused %s from %s, %d in all, the last %s ago:\n  %s\n", cmp.Or(r.Signal, "telemetry"), from, r.Count, since(r.LastSeen), r.Message)
+		what := "Refused " + cmp.Or(r.Signal, "telemetry") + " from"
+		if r.Reason == api.ReasonHoldsUp {
+			what = "Others were held up by"
+		}
+		printf(w, "\n%s %s, %d in all, the last %s ago:\n  %s\n", what, from, r.Count, since(r.LastSeen), r.Message)
 	}
 	if list.Truncated {
 		fmt.Fprintln(w, "\nThere are more senders or refusals than this list holds.")

@@ -34,8 +34,9 @@ type (
 		Warnings []string `json:"warnings"`
 	}
 	trace struct {
-		TraceID   string `json:"traceID"`
-		Spans     []span `json:"spans"`
+		TraceID   string   `json:"traceID"`
+		Spans     []span   `json:"spans"`
+		Warnings  []string `json:"warnings,omitempty"`
 		Processes map[string]struct {
 			ServiceName string `json:"serviceName"`
 			Tags        []tag  `json:"tags"`
@@ -179,6 +180,9 @@ reason, use binnacle requests.`,
 			}
 			if len(a.Data) == 0 {
 				return &api.Problem{Status: http.StatusNotFound, Title: "Not Found", Detail: "there is no trace " + args[0]}
+			}
+			for _, warning := range a.Data[0].Warnings {
+				printf(cmd.ErrOrStderr(), "warning: %s\n", warning)
 			}
 			return conn.print(cmd.OutOrStdout(), a.Data[0], func(w io.Writer) { printTrace(w, a.Data[0], namesOfNodes(ctx, c)) })
 		}),

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"net/http"
 	"slices"
 	"sync"
@@ -20,6 +21,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 	"github.com/binnacle-project/binnacle/internal/telemetry/traces"
 	"github.com/binnacle-project/binnacle/internal/telemetry/traces/jaegerapi"
+	"github.com/binnacle-project/binnacle/internal/wait/membudget"
 	"github.com/binnacle-project/binnacle/licensing"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
@@ -53,6 +55,8 @@ type Options struct {
 	Activity *activity.Aggregator
 	Audit    *audit.Log
 	Refusals *audit.Refusals
+	// Budget has the memory for the queries of viewers; nil means that they take what they need.
+	Budget *membudget.Budget
 	// Telemetry answers the queries behind /v1/traffic; nil means Metrics.
 	Telemetry rollout.Telemetry
 	// Consumers has the names of consumers that filters know. It may be nil.
@@ -151,6 +155,9 @@ type API struct {
 // New returns the operator API over the parts of a manager.
 func New(o Options) *API {
 	a := &API{Options: o, cross: http.NewCrossOriginProtection(), stopping: make(chan struct{}), searches: make(chan struct{}, feature.MaxSearches)}
+	if a.Budget == nil {
+		a.Budget = membudget.New(math.MaxInt64 / 2)
+	}
 	if a.Telemetry == nil {
 		a.Telemetry = o.Metrics
 	}

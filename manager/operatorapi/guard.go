@@ -6,10 +6,12 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/paths/urlprefix"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/internal/wait/membudget"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
@@ -83,11 +85,21 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request, rt feature.Route, p 
 	}
 	ctx, cancel := p.While(r.Context())
 	defer cancel()
-	err := rt.Handler.Serve(w, r.WithContext(ctx))
+	if !rt.Changes() {
+		var release func()
+		ctx, release = a.Budget.View(ctx, p.Name, func() { endAnswer(w) })
+		defer release()
+	}
+	err := membudget.Cause(ctx, rt.Handler.Serve(w, r.WithContext(ctx)))
 	if err != nil && errors.Is(context.Cause(ctx), access.ErrLoginEnded) {
 		return httpkit.Fail(http.StatusUnauthorized, "your session ended during this request: log in again, and check whether the request took effect")
 	}
 	return err
+}
+
+// endAnswer leaves a handler a moment to say why it ends, and frees it from a client that does not read.
+func endAnswer(w http.ResponseWriter) {
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(time.Second)) // Not every writer has a deadline.
 }
 
 // caller decides who a request comes from: the holder of a token or of a

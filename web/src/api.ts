@@ -3259,7 +3259,7 @@ export interface RefusedSender {
   user_agent?: string;
   /** `signal` is empty if the export did not get far enough to show it. */
   signal?: string;
-  /** `reason` is an identifier such as unauthenticated. */
+  /** `reason` is an identifier such as unauthenticated, or "holds_up_others". */
   reason: string;
   /** `message` says why the latest one was refused, and what to change. */
   message: string;

@@ -48,7 +48,7 @@ func (s *Store) Handler(prefix string) http.Handler {
 	prefix = "/" + strings.Trim(prefix, "/")
 	v := s.view()
 	api := promapi.Handler(prefix, promapi.Options{
-		Engine: querylimit.NewTurns(v.Engine, s.opts.Query.MaxSamples), Parser: s.parser, Lookback: lookback, Queryable: v.Queryable, Exemplars: v.Exemplars,
+		Engine: querylimit.Budgeted{Next: v.Engine, MaxSamples: s.opts.Query.MaxSamples}, Parser: s.parser, Lookback: lookback, Queryable: v.Queryable, Exemplars: v.Exemplars,
 		DB: s.db, Registry: s.reg, Started: s.started, Retention: s.opts.Retention, Rules: s.opts.Rules, Log: s.log,
 	})
 	h := &handler{s: s, prefix: prefix + "/", api: api, places: newQuerySlots(s.opts.Query.Concurrency, s.opts.Query.Timeout)}
@@ -104,7 +104,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), h.s.opts.Query.Timeout)
 	defer cancel()
 
-	// A client that does not read its answer must not keep its slot and its turn. Not every writer has a deadline.
+	// A client that does not read its answer must not keep its slot and its memory. Not every writer has a deadline.
 	controller := http.NewResponseController(w)
 	_ = controller.SetWriteDeadline(time.Now().Add(h.s.opts.Query.Timeout + answerWithin))
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/internal/telemetry/internal/traffic/views"
 	"github.com/binnacle-project/binnacle/internal/telemetry/querylimit"
+	"github.com/binnacle-project/binnacle/internal/wait/membudget"
 )
 
 // lookback is how long the last sample of a series counts as its value now.
@@ -22,8 +23,8 @@ const lookback = 5 * time.Minute
 // keptResults is the size of the cache of answers in bytes. It holds a few dashboards of a fleet with
 // thousands of endpoints, and never more than the samples of one query take.
 func keptResults(o Options) int {
-	const most, sampleBytes = 64 << 20, 16
-	return sampleBytes * min(most/sampleBytes, o.Query.MaxSamples)
+	const most = 64 << 20
+	return querylimit.SampleBytes * min(most/querylimit.SampleBytes, o.Query.MaxSamples)
 }
 
 func newEngine(o Options, p parser.Parser, reg prometheus.Registerer, log *slog.Logger) *promql.Engine {
@@ -54,6 +55,11 @@ func (s *Store) Query(ctx context.Context, expr string, at time.Time) (promql.Ve
 			return v, nil
 		}
 	}
+	done, err := s.holdOwn(ctx)
+	defer done()
+	if err != nil {
+		return nil, err
+	}
 	q, err := s.view().Engine.NewInstantQuery(ctx, s.queryable(), nil, expr, at)
 	if err != nil {
 		return nil, fmt.Errorf("query %q: %w", expr, err)
@@ -70,6 +76,13 @@ func (s *Store) Query(ctx context.Context, expr string, at time.Time) (promql.Ve
 		return promql.Vector{{T: v.T, F: v.V}}, nil
 	}
 	return nil, fmt.Errorf("query %q returns a %s: want a vector or a scalar", expr, res.Value.Type())
+}
+
+// holdOwn takes memory for a query that the manager has written for a viewer. Those aggregate as they read, and so
+// need a fraction of the samples that a query may have.
+func (s *Store) holdOwn(ctx context.Context) (done func(), _ error) {
+	const fraction = 8
+	return membudget.Hold(ctx, int64(s.opts.Query.MaxSamples)*querylimit.SampleBytes/fraction)
 }
 
 // leftOfAnd returns a if the query is "a and b".
@@ -91,6 +104,11 @@ func ForOneMoment(ctx context.Context) context.Context { return views.WithShared
 // QueryRange evaluates expr from start to end, both included, every step. The
 // caller owns the result.
 func (s *Store) QueryRange(ctx context.Context, expr string, start, end time.Time, step time.Duration) (promql.Matrix, error) {
+	done, err := s.holdOwn(ctx)
+	defer done()
+	if err != nil {
+		return nil, err
+	}
 	q, err := s.view().Engine.NewRangeQuery(ctx, s.queryable(), nil, expr, start, end, step)
 	if err != nil {
 		return nil, fmt.Errorf("query %q: %w", expr, err)

@@ -1,4 +1,4 @@
-// Package querylimit refuses a PromQL query that is too large, before it is evaluated, and lets large ones take turns.
+// Package querylimit refuses a PromQL query that is too large, before it is evaluated, and accounts for the memory of the others.
 //
 // Prometheus's engine bounds the samples of a query and its time. But it allocates memory for each step of a
 // subquery before it has read a sample, and its parser needs time that grows with the square of the nesting.
@@ -33,10 +33,12 @@ type Limits struct {
 	Nesting, Operators int
 	// PatternParts bounds what counted repetitions and classes add to the length of all its patterns.
 	PatternParts int
+	// LabelBytes bounds the labels that it builds with functions such as label_join, over all series.
+	LabelBytes int
 }
 
 // Max has the limits of all queries.
-var Max = Limits{Steps: 1_000_000, Nesting: 100, Operators: 500, PatternParts: 100_000}
+var Max = Limits{Steps: 1_000_000, Nesting: 100, Operators: 500, PatternParts: 100_000, LabelBytes: 4 << 20}
 
 // Check returns an error if a query is invalid, or exceeds l at one moment. defaultStep is as DefaultStep.
 func (l Limits) Check(text string, defaultStep time.Duration) error {
@@ -151,7 +153,7 @@ func stepsOf(s *parser.EvalStmt, defaultStep time.Duration) (steps float64, fine
 	return steps, finest
 }
 
-// An Engine refuses a query beyond the steps of Max, and leaves the others to an engine that has a parser of NewParser.
+// An Engine refuses a query beyond the steps or the labels of Max, and leaves the others to an engine that has a parser of NewParser.
 type Engine struct {
 	Next promql.QueryEngine
 	// DefaultStep is what Next takes for a subquery without a step.
@@ -160,19 +162,27 @@ type Engine struct {
 
 // NewInstantQuery implements promql.QueryEngine.
 func (e Engine) NewInstantQuery(ctx context.Context, from storage.Queryable, opts promql.QueryOpts, text string, at time.Time) (promql.Query, error) {
-	return e.admit(e.Next.NewInstantQuery(ctx, from, opts, text, at))
+	counter := &labelCounter{Queryable: from}
+	q, err := e.Next.NewInstantQuery(ctx, counter, opts, text, at)
+	return e.admit(q, counter, err)
 }
 
 // NewRangeQuery implements promql.QueryEngine.
 func (e Engine) NewRangeQuery(ctx context.Context, from storage.Queryable, opts promql.QueryOpts, text string, start, end time.Time, step time.Duration) (promql.Query, error) {
-	return e.admit(e.Next.NewRangeQuery(ctx, from, opts, text, start, end, step))
+	counter := &labelCounter{Queryable: from}
+	q, err := e.Next.NewRangeQuery(ctx, counter, opts, text, start, end, step)
+	return e.admit(q, counter, err)
 }
 
-func (e Engine) admit(q promql.Query, err error) (promql.Query, error) {
+func (e Engine) admit(q promql.Query, counter *labelCounter, err error) (promql.Query, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := Max.checkSteps(q.Statement().(*parser.EvalStmt), e.DefaultStep); err != nil {
+	s := q.Statement().(*parser.EvalStmt)
+	steps, _ := stepsOf(s, e.DefaultStep)
+	counter.growth = labelGrowth(s, steps)
+	// A function such as vector makes a series without reading one.
+	if err := cmp.Or(Max.checkSteps(s, e.DefaultStep), counter.add(labels.EmptyLabels())); err != nil {
 		q.Close()
 		return nil, err
 	}

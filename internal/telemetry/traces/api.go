@@ -2,13 +2,11 @@ package traces
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"time"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
-	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/binnacle-project/binnacle/internal/telemetry/traces/jaegerapi"
 )
@@ -40,13 +38,6 @@ func (r apiStore) Find(ctx context.Context, q Query) (jaegerapi.Answer, error) {
 }
 
 func (r apiStore) ByID(ctx context.Context, ids []pcommon.TraceID, start, end time.Time) (jaegerapi.Answer, error) {
-	if len(ids) == 1 { // always whole
-		td, err := r.traceWithin(ctx, ids[0], newTimeHint(start, end))
-		if errors.Is(err, ErrNotFound) {
-			return jaegerapi.Answer{}, nil
-		}
-		return jaegerapi.Answer{Traces: []ptrace.Traces{td}}, err
-	}
-	found, full, err := r.byID(ctx, ids, newTimeHint(start, end))
-	return jaegerapi.Answer{Traces: found, Warnings: truncation{spans: full}.warnings(r.o)}, err
+	found, left, err := r.byID(ctx, ids, newTimeHint(start, end))
+	return jaegerapi.Answer{Traces: found, Warnings: left.warnings(r.o)}, err
 }

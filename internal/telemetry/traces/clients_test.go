@@ -232,23 +232,24 @@ func TestAnswersAreBounded(t *testing.T) {
 		td.ResourceSpans().MoveAndAppendTo(many.ResourceSpans())
 	}
 	write(t, s, many)
-	s.o.maxAnswerSpans = 50
+	s.o.ReadBytes = answerCopies << 20 // Each of the traces has over 6 kB.
 	var got grafanaTraces
-	if status := ask(t, api+"/api/traces?service=large&limit=1500", &got); status != 200 || len(got.Data) != 50 {
-		t.Fatalf("got %d with %d traces; want 50", status, len(got.Data))
+	if status := ask(t, api+"/api/traces?service=large&limit=1500", &got); status != 200 || len(got.Data) < 150 || len(got.Data) > 170 {
+		t.Fatalf("got %d with %d traces; want those of a MiB", status, len(got.Data))
 	}
-	if w := got.Data[0].Warnings; len(w) != 1 || !strings.Contains(w[0], "50 spans") {
+	if w := got.Data[0].Warnings; len(w) != 1 || !strings.Contains(w[0], "1 MiB") {
 		t.Errorf("warnings of the first trace: %q; want one that names the bound", w)
 	}
 	if newest := got.Data[0].Spans[0].StartTime; newest != base.Add(199*time.Second).UnixMicro() {
 		t.Errorf("the first is not the newest")
 	}
 	ids := url.Values{}
-	for i := range 60 {
+	fitting := len(got.Data)
+	for i := range 200 {
 		ids.Add("traceID", numbered(uint64(1000+i)).String())
 	}
-	if status := ask(t, api+"/api/traces?"+ids.Encode(), &got); status != 200 || len(got.Data) != 50 {
-		t.Errorf("by id: got %d with %d traces; want 50", status, len(got.Data))
+	if status := ask(t, api+"/api/traces?"+ids.Encode(), &got); status != 200 || len(got.Data) != fitting {
+		t.Errorf("by id: got %d with %d traces; want %d", status, len(got.Data), fitting)
 	}
 }
 

@@ -15,22 +15,28 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/telemetry/traces/internal/block"
+	"github.com/binnacle-project/binnacle/internal/wait/membudget"
 )
 
 // maxDependencySpans limits the dependency graph to the newest spans of the
 // requested time. Older spans are not counted.
 const maxDependencySpans = 500_000
 
+// graphSpanBytes is what the graph takes for a span.
+const graphSpanBytes = 300
+
 // Dependencies returns which services called which between start and end. A span
 // whose parent belongs to another service counts as one call. So does a client span
 // without a child: most backends of a gateway send no spans, and appear under their
-// address. It reads at most the newest half million spans.
+// address. It reads at most the newest half million spans, or as many as fit Options.ReadBytes.
 func (s *Store) Dependencies(ctx context.Context, start, end time.Time) ([]Dependency, error) {
 	if err := s.beginQuery(); err != nil {
 		return nil, err
 	}
 	defer s.endQuery()
 	g := newGraph(block.NewMatcher(block.Query{Start: clampTime(start), End: clampTime(end)}))
+	g.maxSpans = int(min(maxDependencySpans, s.o.ReadBytes/graphSpanBytes))
+	defer membudget.Keep(ctx)()
 	s.mu.RLock()
 	for _, b := range s.growingLocked() {
 		g.add(b)
@@ -44,7 +50,7 @@ func (s *Store) Dependencies(ctx context.Context, start, end time.Time) ([]Depen
 		if err := s.graphPartition(ctx, p, g); err != nil {
 			return nil, err
 		}
-		if len(g.service) >= maxDependencySpans {
+		if len(g.service) >= g.maxSpans {
 			break
 		}
 	}
@@ -57,7 +63,7 @@ func (s *Store) graphPartition(ctx context.Context, p partition, g *graph) (err 
 		return err
 	}
 	defer func() { err = errors.Join(err, it.Close()) }()
-	for ok := it.Last(); ok && len(g.service) < maxDependencySpans; ok = it.Prev() {
+	for ok := it.Last(); ok && len(g.service) < g.maxSpans; ok = it.Prev() {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -80,6 +86,11 @@ func (s *Store) graphPartition(ctx context.Context, p partition, g *graph) (err 
 		if o == nil {
 			continue
 		}
+		done, err := membudget.Hold(ctx, int64(len(g.service)+o.Len())*graphSpanBytes+o.DecodedSize())
+		done() // See the Keep in Dependencies.
+		if err != nil {
+			return err
+		}
 		if b, err := o.Decode(); err != nil {
 			s.reportMalformed(id, err)
 		} else {
@@ -91,12 +102,13 @@ func (s *Store) graphPartition(ctx context.Context, p partition, g *graph) (err 
 
 // graph joins spans with their parents, which may lie in other blocks.
 type graph struct {
-	m       *block.Matcher
-	numbers map[string]uint32
-	names   []string
-	service map[spanRef]uint32 // of each span
-	calls   map[spanRef]call   // of each span with a parent
-	peers   map[spanRef]uint32 // whom each client span called
+	m        *block.Matcher
+	maxSpans int
+	numbers  map[string]uint32
+	names    []string
+	service  map[spanRef]uint32 // of each span
+	calls    map[spanRef]call   // of each span with a parent
+	peers    map[spanRef]uint32 // whom each client span called
 }
 
 type spanRef struct {

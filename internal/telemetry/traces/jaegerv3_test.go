@@ -310,10 +310,10 @@ func TestTraceHints(t *testing.T) {
 		{h(3), h(9), 0},
 		{h(-1e6), h(1e6), 3}, // beyond what a time in nanoseconds can be
 	} {
-		td, err := s.traceWithin(t.Context(), traceID(1), newTimeHint(tc.start, tc.end))
+		found, _, err := s.byID(t.Context(), []pcommon.TraceID{traceID(1)}, newTimeHint(tc.start, tc.end))
 		got := 0
-		if err == nil {
-			got = td.SpanCount()
+		for _, td := range found {
+			got += td.SpanCount()
 		}
 		if got != tc.want {
 			t.Errorf("from %s to %s: %d spans, %v; want %d", tc.start, tc.end, got, err, tc.want)

@@ -1,13 +1,12 @@
 package traces
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -17,36 +16,28 @@ import (
 	"github.com/binnacle-project/binnacle/internal/telemetry/traces/internal/block"
 )
 
-// Trace returns all spans of a trace, ordered by start time and without duplicates.
-// It returns ErrNotFound if there are none.
+// Trace returns the spans of a trace, ordered by start time and without duplicates. Of a trace beyond
+// Options.ReadBytes it returns the newest. It returns ErrNotFound if there are none.
 func (s *Store) Trace(ctx context.Context, id pcommon.TraceID) (ptrace.Traces, error) {
-	return s.traceWithin(ctx, id, anyTime)
+	found, _, err := s.byID(ctx, []pcommon.TraceID{id}, anyTime)
+	if len(found) == 0 {
+		return ptrace.Traces{}, cmp.Or(err, ErrNotFound)
+	}
+	return found[0], err
 }
 
-// traceWithin is Trace with a time hint.
-func (s *Store) traceWithin(ctx context.Context, id pcommon.TraceID, w timeHint) (ptrace.Traces, error) {
+// byID returns the traces that exist among ids, and what it has left out.
+func (s *Store) byID(ctx context.Context, ids []pcommon.TraceID, w timeHint) ([]ptrace.Traces, truncation, error) {
 	if err := s.beginQuery(); err != nil {
-		return ptrace.Traces{}, err
+		return nil, truncation{}, err
 	}
 	defer s.endQuery()
 	defer s.meters.query.UpdateDuration(time.Now())
-	return s.trace(ctx, id, w)
-}
-
-func (s *Store) trace(ctx context.Context, id pcommon.TraceID, w timeHint) (ptrace.Traces, error) {
-	blocks, _, err := s.blocksOf(ctx, []pcommon.TraceID{id}, w, math.MaxInt)
-	if err != nil {
-		return ptrace.Traces{}, err
+	r := reading{Store: s, hint: w}
+	if err := r.read(ctx, ids); err != nil {
+		return nil, truncation{}, err
 	}
-	return assemble(blocks[0], id)
-}
-
-func assemble(blocks []*block.Block, id pcommon.TraceID) (ptrace.Traces, error) {
-	td, ok := block.Assemble(blocks, id)
-	if !ok {
-		return td, ErrNotFound
-	}
-	return td, nil
+	return r.found, truncation{spans: r.isFull, excerpts: r.excerpts}, nil
 }
 
 // beginQuery keeps the store open until endQuery.
@@ -62,58 +53,6 @@ func (s *Store) beginQuery() error {
 }
 
 func (s *Store) endQuery() { s.life.RUnlock() }
-
-// blocksOf returns, for each trace, the blocks that hold its spans. It reads each
-// block once, in parallel, so a block may hold the other traces too. ok is false if
-// the disk has more than maxSpans of their spans.
-func (s *Store) blocksOf(ctx context.Context, ids []pcommon.TraceID, w timeHint, maxSpans int) (blocks [][]*block.Block, ok bool, err error) {
-	// Read memory first, so that a block on its way to disk is found at least once.
-	blocks = make([][]*block.Block, len(ids))
-	hasAny := func(b *block.Block) bool { return w.overlaps(b.Starts()) && slices.ContainsFunc(ids, b.HasTrace) }
-	for _, b := range s.fromMemory(hasAny, func(b *block.Block) *block.Block { return b.Pick(ids...) }) {
-		for i, id := range ids {
-			if b.HasTrace(id) {
-				blocks[i] = append(blocks[i], b)
-			}
-		}
-	}
-	places, err := s.locate(ctx, ids, w)
-	if err != nil {
-		return nil, false, err
-	}
-	var spans atomic.Int64
-	read := make([]*block.Block, len(places))
-	err = parallel(ctx, len(places), func(i int) error {
-		if spans.Load() > int64(maxSpans) {
-			return nil
-		}
-		place := &places[i]
-		o, err := s.readBlock(place.id)
-		if err != nil || o == nil {
-			return err
-		}
-		want := make([]pcommon.TraceID, len(place.of))
-		for j, n := range place.of {
-			want[j] = ids[n]
-		}
-		b, err := o.Pick(want...)
-		if err != nil {
-			s.reportMalformed(place.id, err)
-		} else if b != nil {
-			read[i] = b
-			spans.Add(int64(b.Len()))
-		}
-		return nil
-	})
-	for i, b := range read {
-		if b != nil {
-			for _, n := range places[i].of {
-				blocks[n] = append(blocks[n], b)
-			}
-		}
-	}
-	return blocks, spans.Load() <= int64(maxSpans), err
-}
 
 // location names a block on disk, and the indexes of the requested traces in it.
 type location struct {
@@ -147,19 +86,20 @@ func (s *Store) locate(ctx context.Context, ids []pcommon.TraceID, w timeHint) (
 	return places, nil
 }
 
-// fromMemory returns the blocks in memory for which want is true. For a block that
-// is still growing, it returns the copy that pick makes.
-func (s *Store) fromMemory(want func(*block.Block) bool, pick func(*block.Block) *block.Block) []*block.Block {
+// inMemory returns the blocks in memory that have any of some traces. For a block that is still growing,
+// it returns a copy of their spans.
+func (s *Store) inMemory(ids []pcommon.TraceID, w timeHint) []*block.Block {
+	hasAny := func(b *block.Block) bool { return w.overlaps(b.Starts()) && slices.ContainsFunc(ids, b.HasTrace) }
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	var out []*block.Block
 	for _, b := range s.growingLocked() {
-		if want(b) {
-			out = append(out, pick(b))
+		if hasAny(b) {
+			out = append(out, b.Pick(ids...))
 		}
 	}
 	for _, b := range s.frozenLocked() {
-		if want(b) {
+		if hasAny(b) {
 			out = append(out, b)
 		}
 	}

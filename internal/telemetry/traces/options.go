@@ -1,6 +1,7 @@
 package traces
 
 import (
+	"cmp"
 	"log/slog"
 	"time"
 
@@ -30,6 +31,8 @@ type Options struct {
 	MinFreeBytes int64
 	// CacheBytes bounds the blocks kept in memory for reading. The index gets half as much again. Default 64 MiB.
 	CacheBytes int64
+	// ReadBytes bounds the memory of one read. Its answer has up to a quarter of that. Default and at most 1 GiB.
+	ReadBytes int64
 	// Queries is how many requests Handler serves at once. As many again may wait,
 	// and the rest are refused as retryable. Default 4.
 	Queries int
@@ -43,10 +46,12 @@ type Options struct {
 	Log     *slog.Logger
 	Metrics *metrics.Set
 
-	fs             vfs.FS           // for tests; nil is the disk
-	now            func() time.Time // for tests; nil is time.Now
-	maxAnswerSpans int              // for tests; 0 is maxAnswerSpans
+	fs  vfs.FS           // for tests; nil is the disk
+	now func() time.Time // for tests; nil is time.Now
 }
+
+// maxReadBytes allows an answer of about 200,000 spans, which is what a browser can draw.
+const maxReadBytes = 1 << 30
 
 func (o Options) withDefaults() Options {
 	if o.Retention <= 0 {
@@ -77,8 +82,6 @@ func (o Options) withDefaults() Options {
 	if o.Aged == nil {
 		o.Aged = o.now
 	}
-	if o.maxAnswerSpans == 0 {
-		o.maxAnswerSpans = maxAnswerSpans
-	}
+	o.ReadBytes = min(cmp.Or(o.ReadBytes, maxReadBytes), maxReadBytes)
 	return o
 }

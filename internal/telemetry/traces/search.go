@@ -2,7 +2,6 @@ package traces
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -18,15 +17,14 @@ const (
 	// maxScan limits the spans that one search reads, to about three CPU seconds.
 	// That is enough for any search that the indexes narrow down.
 	maxScan = 32 << 20
-	// maxAnswerSpans limits the spans in one answer to what a browser can draw. Each
-	// is about a kilobyte of JSON.
-	maxAnswerSpans = 200_000
 )
 
 // truncation says what an answer leaves out.
 type truncation struct {
 	scan  bool // spans older than the newest maxScan
-	spans bool // traces that would make it more than maxAnswerSpans
+	spans bool // traces that would make it too large
+	// excerpts are the traces of which it has a part.
+	excerpts []pcommon.TraceID
 	// at is the time before which a search may lack traces. It is zero for a lookup by ids.
 	at time.Time
 }
@@ -45,7 +43,10 @@ func (c truncation) warnings(o Options) (out []string) {
 		out = append(out, fmt.Sprintf("the search stopped%s, after %d spans: older traces may be missing; end the range there", c.where(), maxScan))
 	}
 	if c.spans {
-		out = append(out, fmt.Sprintf("the response reached its limit of %d spans%s: older traces are missing; request fewer traces", o.maxAnswerSpans, c.where()))
+		out = append(out, fmt.Sprintf("the response reached its limit of %d MiB%s: older traces are missing; request fewer traces", o.maxWeight()>>20, c.where()))
+	}
+	for _, id := range c.excerpts {
+		out = append(out, fmt.Sprintf("trace %s is too large to be read whole, so only its newest requests are here; a client may be repeating one traceparent header", id))
 	}
 	return out
 }
@@ -83,64 +84,20 @@ func (s *Store) search(ctx context.Context, q Query) (found []ptrace.Traces, lef
 	if err != nil {
 		return nil, left, fmt.Errorf("search traces: %w", err)
 	}
-	ids := best.ids()
-	found, left.spans, err = s.traceAll(ctx, ids, anyTime)
-	if left.spans {
-		best.unread = max(best.unread, best.starts[ids[len(found)]])
+	r := reading{Store: s, hint: anyTime, matcher: m}
+	if err := r.read(ctx, best.ids()); err != nil {
+		return nil, left, err
+	}
+	left.spans, left.excerpts = r.isFull, r.excerpts
+	best.unread = max(best.unread, r.stoppedAt)
+	if r.isFull {
+		best.unread = max(best.unread, best.starts[r.next])
 	}
 	if best.unread > 0 {
 		left.at = pcommon.Timestamp(best.unread).AsTime()
 	}
-	if left != (truncation{}) {
+	if left.scan || left.spans || len(left.excerpts) > 0 {
 		s.meters.truncated.Inc()
 	}
-	return found, left, err
+	return r.found, left, nil
 }
-
-// byID returns the traces that exist among ids. full reports that some did not fit
-// into the answer.
-func (s *Store) byID(ctx context.Context, ids []pcommon.TraceID, w timeHint) (found []ptrace.Traces, full bool, err error) {
-	if err := s.beginQuery(); err != nil {
-		return nil, false, err
-	}
-	defer s.endQuery()
-	defer s.meters.query.UpdateDuration(time.Now())
-	return s.traceAll(ctx, ids, w)
-}
-
-// traceAll returns the traces that exist among ids, until the answer is full. It
-// always includes the first.
-func (s *Store) traceAll(ctx context.Context, ids []pcommon.TraceID, w timeHint) (found []ptrace.Traces, full bool, err error) {
-	spans := 0
-	for rest := ids; len(rest) > 0; rest = rest[len(ids):] {
-		// Each go inflates its blocks again, so it takes as many traces as those before suggest.
-		atOnce := max(tracesAtOnce, spansAtOnce*len(found)/max(spans, 1))
-		ids = rest[:min(len(rest), atOnce)]
-		blocks, ok, err := s.blocksOf(ctx, ids, w, s.o.maxAnswerSpans)
-		if err != nil {
-			return nil, false, err
-		}
-		for i, id := range ids {
-			var td ptrace.Traces
-			if ok {
-				td, err = assemble(blocks[i], id)
-			} else { // too many spans to hold at once
-				td, err = s.trace(ctx, id, w)
-			}
-			if errors.Is(err, ErrNotFound) {
-				continue
-			}
-			if err != nil {
-				return nil, false, err
-			}
-			if spans += td.SpanCount(); spans > s.o.maxAnswerSpans && len(found) > 0 {
-				return found, true, nil
-			}
-			found = append(found, td)
-		}
-	}
-	return found, false, nil
-}
-
-// The blocks of at least tracesAtOnce traces are read in one go, and of more while they have about spansAtOnce spans.
-const tracesAtOnce, spansAtOnce = 20, 5000

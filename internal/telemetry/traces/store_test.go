@@ -631,8 +631,8 @@ func TestHugeSpans(t *testing.T) {
 // that are found are long, and says what it left out.
 func TestSearchOfLongTraces(t *testing.T) {
 	now := base
-	s := openStore(t, vfs.NewMem(), &now, func(o *Options) { o.maxAnswerSpans = 50 })
-	for id := byte(1); id <= 5; id++ {
+	s := openStore(t, vfs.NewMem(), &now, func(o *Options) { o.ReadBytes = 400_000 })
+	for id := byte(1); id <= 15; id++ {
 		td := makeTraces(spec{service: "a", name: "root", trace: id, id: 1, at: time.Duration(id) * time.Second})
 		for i := byte(2); i <= 20; i++ {
 			makeTraces(spec{service: "a", name: "child", trace: id, id: i, parent: 1}).ResourceSpans().MoveAndAppendTo(td.ResourceSpans())
@@ -641,13 +641,14 @@ func TestSearchOfLongTraces(t *testing.T) {
 		flush(t, s)
 	}
 	found, left, err := s.search(t.Context(), Query{Operation: "root"})
-	if err != nil || len(found) != 2 || !left.spans {
-		t.Fatalf("%d traces, %+v, %v; want 2 of 5, and to be told", len(found), left, err)
+	if err != nil || len(found) < traceShare || len(found) == 15 || !left.spans {
+		t.Fatalf("%d traces, %+v, %v; want some of 15, and to be told", len(found), left, err)
 	}
-	if want := base.Add(3 * time.Second); !left.at.Equal(want) {
+	if want := base.Add(time.Duration(15-len(found)) * time.Second); !left.at.Equal(want) {
 		t.Errorf("it has stopped at %v; want %v", left.at, want)
 	}
-	for i, want := range []byte{5, 4} {
+	for i := range found {
+		want := byte(15 - i)
 		if id := found[i].ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0).TraceID(); id != traceID(want) || found[i].SpanCount() != 20 {
 			t.Errorf("trace %d is %s of %d spans; want %d, the newest first, of 20", i, id, found[i].SpanCount(), want)
 		}

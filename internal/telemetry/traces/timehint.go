@@ -28,6 +28,12 @@ func newTimeHint(start, end time.Time) timeHint {
 	return w
 }
 
+// within narrows the hint to a range, with the same slack.
+func (w timeHint) within(lo, hi uint64) timeHint {
+	const slack = uint64(hintSlack)
+	return timeHint{max(w.from, max(lo, slack)-slack), min(w.to, min(hi, math.MaxUint64-slack)+slack)}
+}
+
 // overlaps reports whether the hint overlaps the range from lo to hi.
 func (w timeHint) overlaps(lo, hi uint64) bool { return lo <= w.to && hi >= w.from }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/wait/membudget"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 )
 
@@ -25,6 +26,7 @@ func Search[T any](r *http.Request, search func(context.Context) (T, error)) (re
 	select {
 	case running <- struct{}{}:
 		defer func() { <-running }()
+		defer membudget.Keep(ctx)()
 		result, err = search(ctx)
 	case <-ctx.Done():
 		err = ctx.Err()

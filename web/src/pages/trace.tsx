@@ -45,6 +45,7 @@ export function TracePage({ store, id }: { store: Store; id: string }) {
     <>
       <section aria-labelledby="title">
         <header class="bar"><h1 id="title"><span class="crumb"><a href={requestsHref(scopeOf(query), SAME_TIME)}>Requests</a> / </span>{view.name}</h1><CopyLink /></header>
+        {trace.warnings?.map((w) => <p key={w} class="note concern" data-testid="trace-warning">Incomplete: {w}.</p>)}
         <Outcome r={request} cause={cause} scope={scope} time={time} />
         <Facts>
           <Fact name="Started"><Time at={view.start / 1000} now={now} exact /></Fact>

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
+
+	"github.com/binnacle-project/binnacle/internal/wait/membudget"
 )
 
 // queryTimeout bounds one call of the API.
@@ -115,6 +117,7 @@ func (a *api) adapt(failure func(status int, message string) any, f apiCall) htt
 	return func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), queryTimeout)
 		defer cancel()
+		defer membudget.Keep(ctx)()
 		var body any
 		var err error
 		if a.slots.acquire(ctx) {
@@ -127,7 +130,11 @@ func (a *api) adapt(failure func(status int, message string) any, f apiCall) htt
 		}
 		status := http.StatusOK
 		if err != nil {
-			if r.Context().Err() != nil {
+			err = membudget.Cause(ctx, err)
+			if membudget.IsBusy(err) {
+				w.Header().Set("Retry-After", "1")
+				err = WithStatus(http.StatusServiceUnavailable, err)
+			} else if r.Context().Err() != nil {
 				return // the client has left
 			}
 			var message string

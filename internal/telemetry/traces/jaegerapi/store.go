@@ -17,7 +17,8 @@ type Store interface {
 	Operations(ctx context.Context, service string) ([]Operation, error)
 	// Dependencies returns which services called which between start and end.
 	Dependencies(ctx context.Context, start, end time.Time) ([]Dependency, error)
-	// Find returns whole traces that match q, the newest first. An error that wraps
+	// Find returns the traces that match q, the newest first, and whole unless a warning says otherwise.
+	// An error that wraps
 	// ErrTooMuch says that the search gave up before it found anything.
 	Find(ctx context.Context, q Query) (Answer, error)
 	// ByID returns the traces that exist among ids. start and end are a time hint,

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
-	"go.opentelemetry.io/collector/pdata/ptrace"
 )
 
 // answer puts data into the envelope of Jaeger's answers.
@@ -59,27 +58,24 @@ func (a *api) getTrace(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	td, err := a.one(r, start, end)
-	if err != nil {
-		return nil, err
-	}
-	return answer([]Trace{toTrace(td)}, 1, nil)
+	found, err := a.one(r, start, end)
+	return answer(toTraces(found), 1, err)
 }
 
 // one returns the trace that the path names.
-func (a *api) one(r *http.Request, start, end time.Time) (ptrace.Traces, error) {
+func (a *api) one(r *http.Request, start, end time.Time) (Answer, error) {
 	id, err := parseTraceID(r.PathValue("id"))
 	if err != nil {
-		return ptrace.Traces{}, err
+		return Answer{}, err
 	}
 	found, err := a.store.ByID(r.Context(), []pcommon.TraceID{id}, start, end)
 	if err != nil {
-		return ptrace.Traces{}, err
+		return Answer{}, err
 	}
 	if len(found.Traces) == 0 {
-		return ptrace.Traces{}, &queryError{http.StatusNotFound, fmt.Errorf("trace not found. %s", NotKept)}
+		return Answer{}, &queryError{http.StatusNotFound, fmt.Errorf("trace not found. %s", NotKept)}
 	}
-	return found.Traces[0], nil
+	return found, nil
 }
 
 func (a *api) getTraces(r *http.Request) (any, error) {

@@ -68,11 +68,11 @@ func (a *api) getTraceV3(r *http.Request) (any, error) {
 	if err := p.bool("rawTraces"); err != nil {
 		return nil, err
 	}
-	td, err := a.one(r, start, end)
+	found, err := a.one(r, start, end)
 	if err != nil {
 		return nil, err
 	}
-	return otlpV3(td)
+	return otlpV3(withWarnings(found)[0])
 }
 
 func (a *api) getTracesV3(r *http.Request) (any, error) {
@@ -110,7 +110,35 @@ func (a *api) searchV3(r *http.Request) ([]ptrace.Traces, error) {
 		return nil, err
 	}
 	found, err := a.store.Find(r.Context(), q)
-	return found.Traces, err
+	return withWarnings(found), err
+}
+
+// withWarnings returns the traces of an answer, with its warnings in the first span of each.
+//
+// Source: jaeger: internal/jptrace/attributes.go.
+func withWarnings(found Answer) []ptrace.Traces {
+	if len(found.Warnings) == 0 {
+		return found.Traces
+	}
+	for _, td := range found.Traces {
+		warnIn(td, found.Warnings)
+	}
+	return found.Traces
+}
+
+func warnIn(td ptrace.Traces, warnings []string) {
+	for _, rs := range td.ResourceSpans().All() {
+		for _, ss := range rs.ScopeSpans().All() {
+			if ss.Spans().Len() == 0 {
+				continue
+			}
+			list := ss.Spans().At(0).Attributes().PutEmptySlice("@jaeger@warnings")
+			for _, text := range warnings {
+				list.AppendEmpty().SetStr(text)
+			}
+			return
+		}
+	}
 }
 
 // otlpV3 is the envelope of spans.

@@ -215,7 +215,8 @@ func (s *Service) reportingLocked(group binnacle.Group, sources []*source) Repor
 
 // refusesMetrics reports whether a refusal can have been that of a whole export of metrics.
 func refusesMetrics(r *refusal) bool {
-	return (r.Signal == "" || r.Signal == metrics) && r.Reason != "partial" && r.Reason != "identity_conflict"
+	isOfAllSignals := r.Signal == "" && r.Reason != api.ReasonHoldsUp
+	return (isOfAllSignals || r.Signal == metrics) && r.Reason != "partial" && r.Reason != "identity_conflict"
 }
 
 // SilentAfter returns how long an unmanaged gateway may go without an export. s may be nil.

@@ -9,9 +9,6 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 )
 
-// maxTraceSpans limits the spans that are returned for one trace.
-const maxTraceSpans = 200_000
-
 // assembly joins the spans of one trace from several blocks. It drops duplicates,
 // which retried batches cause.
 type assembly struct {
@@ -64,7 +61,7 @@ func (a *assembly) add(b *Block, id pcommon.TraceID) {
 			continue
 		}
 		k := spanIdentity{s.id, s.start, s.kind}
-		if !a.seen[k] && len(a.found) < maxTraceSpans {
+		if !a.seen[k] {
 			a.seen[k] = true
 			a.found = append(a.found, spanPosition{b, i})
 		}

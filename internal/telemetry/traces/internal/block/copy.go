@@ -5,9 +5,7 @@ import "go.opentelemetry.io/collector/pdata/pcommon"
 // CopyTraces copies to b the spans of each trace src.Traces()[t] for which keep[t]
 // is true.
 func (b *Block) CopyTraces(src *Block, keep []bool) {
-	c := copier{from: src, to: b, strs: make([]uint32, len(src.strs.list))}
-	c.resources = make([]uint32, len(src.resources))
-	c.scopes = make([]uint32, len(src.scopes))
+	c := newCopier(src, b)
 	for i := range src.spans {
 		if s := &src.spans[i]; keep[s.trace] {
 			c.span(s)
@@ -20,6 +18,13 @@ func (b *Block) CopyTraces(src *Block, keep []bool) {
 type copier struct {
 	from, to                *Block
 	strs, resources, scopes []uint32
+}
+
+func newCopier(from, to *Block) *copier {
+	c := &copier{from: from, to: to, strs: make([]uint32, len(from.strs.list))}
+	c.resources = make([]uint32, len(from.resources))
+	c.scopes = make([]uint32, len(from.scopes))
+	return c
 }
 
 func (c *copier) str(i uint32) uint32 {
