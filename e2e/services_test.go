@@ -81,6 +81,7 @@ var listings = []listing{
 	{route: "/v1/headline", command: "status"},
 	{route: "/v1/incidents", command: "incidents"},
 	{route: "/v1/marks", command: "marks"},
+	{route: "/v1/thresholds", command: "thresholds"},
 	{route: "/v1/nodes", command: "nodes"},
 	{route: "/v1/objectives", command: "objectives", refusesUnknown: true},
 	{route: "/v1/objectives/period", command: "objectives --month " + time.Now().Format("2006-01"), refusesUnknown: true},
@@ -177,6 +178,7 @@ func (l *serviceLab) play() {
 		deploys[i]()
 		l.must("objectives", "set", "--service", s.service, "--environment", s.environment, "--target", "50", "--yes")
 		l.must("marks", "vital", "/"+s.mark, "--service", s.service, "--environment", s.environment, "--yes")
+		l.must("thresholds", "set", "402 above 0 in 5m", "--route", "/"+s.mark, "--service", s.service, "--environment", s.environment, "--yes")
 		l.must("silence", "add", "service="+s.service, "environment="+s.environment, "kind=slow", "--for", "1h", "--reason", s.mark)
 	}
 	for _, s := range labServices {

@@ -221,6 +221,7 @@ func checkViews(p *tab, c *cluster, b *backends, ids map[string]string, rollout 
 		{"/requests", `document.querySelectorAll('[data-testid^="request-row-"]').length > 3`},
 		{"/clients", shows("Busiest", "127.0.0.1")},
 		{"/marks", `document.body.textContent.includes('No endpoint is marked')`},
+		{"/thresholds", `document.body.textContent.includes('No threshold is set')`},
 		{"/objectives", `document.body.textContent.includes('No objective is set')`},
 		{"/consumers", shows("consumer-row-rest", "no verified consumer")},
 		{"/nodes", `document.querySelectorAll('[data-testid^="node-row-"]').length === 4 && document.querySelector('.spark') !== null`},

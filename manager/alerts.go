@@ -18,6 +18,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/oncall"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/marking"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/thresholds"
 	"github.com/binnacle-project/binnacle/manager/operatorapi"
 )
 
@@ -33,6 +34,8 @@ type AlertOptions struct {
 	Cluster string
 	// Marks has those of vital and optional endpoints, each as in "vital POST /orders service=shop".
 	Marks []string
+	// Thresholds has alerts on traffic, each as in "requests below 10 in 5m route=POST /checkout service=shop".
+	Thresholds []string
 	// FlagsOnly turns off the receivers, the heartbeat and the address for links that are set through the API.
 	FlagsOnly bool
 	// HasPageURL and HasHeartbeat say that PageURL and Options.Heartbeat win over those of the API even if they are empty.
@@ -48,7 +51,7 @@ func defaultAlertOptions() AlertOptions {
 const minAlertInterval, maxAlertInterval = 100 * time.Millisecond, 30 * time.Second
 
 func (o AlertOptions) validate() error {
-	err := errors.Join(o.Validate(), marking.CheckFlags(o.Marks))
+	err := errors.Join(o.Validate(), marking.CheckFlags(o.Marks), thresholds.CheckFlags(o.Thresholds))
 	if o.Interval != 0 && (o.Interval < minAlertInterval || o.Interval > maxAlertInterval) {
 		err = errors.Join(err, fmt.Errorf("--alert-interval %v: want %v to %v", o.Interval, minAlertInterval, maxAlertInterval))
 	}
@@ -70,8 +73,9 @@ func (m *Manager) openOnCall(ctx context.Context, status operatorapi.Options) er
 			Leads: m.store.Leads, CutOffSince: m.group.CutOffSince,
 			Damaged: m.damaged,
 		},
-		Marks:    marking.Options{Flags: o.Marks},
-		Pipeline: m.pipeline,
+		Marks:      marking.Options{Flags: o.Marks},
+		Thresholds: thresholds.Options{Flags: o.Thresholds},
+		Pipeline:   m.pipeline,
 		Objectives: objectives.Options{Store: m.consumers, Fleet: &m.exporters, Traffic: func() traffic.Reader {
 			return traffic.Reader{Metrics: m.evidence(), Unreplicated: m.replication.MissingCounts, NodeName: m.nodeName}
 		}},

@@ -106,7 +106,7 @@ var oneGroup = map[string]bool{
 	"PUT /v1/setup/{id}/dismissal": false, "DELETE /v1/setup/{id}/dismissal": false,
 	"PUT /v1/backend-names/{name}": false, "DELETE /v1/backend-names/{name}": false, // a name holds in all groups
 
-	"PUT /v1/marks": true, "DELETE /v1/marks": true,
+	"PUT /v1/marks": true, "DELETE /v1/marks": true, "PUT /v1/thresholds": true, "DELETE /v1/thresholds/{id}": true,
 	"PUT /v1/objectives": true, "DELETE /v1/objectives": true, // those of its group
 	// TestAcknowledgeAndSilence checks that these stay within its group.
 	"POST /v1/silences": true, "PUT /v1/silences/{id}": true, "DELETE /v1/silences/{id}": true,

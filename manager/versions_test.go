@@ -60,6 +60,7 @@ func contests() map[string]contest {
 		sources     = `{"main": "main.tmpl", "files": {"main.tmpl": "{\"version\": 3, \"name\": \"SERIAL\"}"}}`
 		receiver    = `/v1/receivers/ops {"url": "http://WATCHDOG/s3cretSERIAL", "format": "slack", "services": ["shopSERIAL"]}`
 		objective   = `PUT /v1/objectives {"group": "payments", "target": 99.SERIAL}`
+		threshold   = `PUT /v1/thresholds {"id": "pay", "filters": "group=payments", "condition": {"measure": "requests", "comparison": "below", "value": 1SERIAL, "window": 60}}`
 		gateway     = `PUT /v1/senders/declarations/edge {"group": "edgeSERIAL"}`
 		git         = `PUT /v1/groups/other/git {"url": "https://git.example/SERIAL"}`
 		backendName = `PUT /v1/backend-names/cart {"hosts": ["cart-SERIAL"]}`
@@ -81,6 +82,9 @@ func contests() map[string]contest {
 	onMark := func(bob string) contest {
 		const mark = `PUT /v1/marks {"group": "payments", "route": "/pay", "level": `
 		return contest{before: []string{mark + `"optional"}`}, read: "/v1/marks", version: version, ann: mark + `"vital"}`, bob: bob, told: "vital /pay"}
+	}
+	onThreshold := func(bob string) contest {
+		return contest{read: "/v1/thresholds", version: version, ann: threshold, bob: bob, told: "requests below"}
 	}
 	onGateway := func(bob string) contest {
 		return contest{read: "/v1/senders", version: version, ann: gateway, bob: bob, told: "edge"}
@@ -114,6 +118,7 @@ func contests() map[string]contest {
 		"changeReceiver": onReceiver("PUT " + receiver), "removeReceiver": onReceiver("DELETE /v1/receivers/ops"),
 		"setObjective": onObjective(objective), "deleteObjective": onObjective("DELETE /v1/objectives?group=payments&name=service"),
 		"setMark": onMark(`PUT /v1/marks {"group": "payments", "route": "/pay", "level": "optional"}`), "deleteMark": onMark("DELETE /v1/marks?route=/pay"),
+		"setThreshold": onThreshold(threshold), "deleteThreshold": onThreshold("DELETE /v1/thresholds/pay"),
 		"declareGateway": onGateway(gateway), "undeclareGateway": onGateway("DELETE /v1/senders/declarations/edge"),
 		"setBackendName": onBackendName(backendName), "deleteBackendName": onBackendName("DELETE /v1/backend-names/cart"),
 		"setGit": onSettings(git), "unsetGit": onSettings("DELETE /v1/groups/other/git"),

@@ -56,6 +56,7 @@ func Pages() []string {
 		"/incidents",
 		"/incidents/{id}",
 		"/marks",
+		"/thresholds",
 		"/receivers",
 		"/deploys",
 		"/deploys/{id}",

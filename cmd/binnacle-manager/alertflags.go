@@ -31,6 +31,8 @@ func addAlertFlags(f *pflag.FlagSet, o *manager.AlertOptions) {
 	f.StringVar(&o.Cluster, "alert-cluster", o.Cluster, "`NAME` of this cluster in alerts (default its id)")
 	f.StringArrayVar(&o.Marks, "mark", o.Marks, "`MARK` of an endpoint, such as 'vital POST /orders service=shop environment=production' or 'optional /home backend=offers'; "+
 		"without names it holds for all services; repeatable; in the environment variable, put one on each line")
+	f.StringArrayVar(&o.Thresholds, "alert-threshold", o.Thresholds, "`CONDITION` of an alert on traffic, such as 'requests below 10 in 5m route=POST /checkout service=shop severity=critical'; "+
+		"without names it holds for each service; repeatable; in the environment variable, put one on each line")
 	f.StringVar(&o.RulesFile, "alert-rules", o.RulesFile, "Prometheus rule `FILE` that replaces the built-in rules, which \"binnacle alert rules\" prints")
 	f.DurationVar(&o.Interval, "alert-interval", o.Interval, "`DURATION` between evaluations of the alert rules")
 }

@@ -13,7 +13,7 @@ const redacted = "REDACTED"
 // publicArguments are the arguments of flags, as their help names them, that hold no secret.
 // Any other text is redacted, so that a new flag reveals nothing by default.
 var publicArguments = []string{
-	"ADDR", "DIALECT", "DIR", "DOMAIN", "FILE", "[FORMAT=]FILE", "FORM", "FORMAT", "HOST", "HOST[:PORT]", "ID", "LEVEL", "MARK", "MODE",
+	"ADDR", "CONDITION", "DIALECT", "DIR", "DOMAIN", "FILE", "[FORMAT=]FILE", "FORM", "FORMAT", "HOST", "HOST[:PORT]", "ID", "LEVEL", "MARK", "MODE",
 	"NAME", "NETWORK", "PREFIX", "RECEIVER=GROUPS", "RECEIVER=SEVERITY", "ROLE", "RULES", "SCOPE", "SIGNALS",
 }
 

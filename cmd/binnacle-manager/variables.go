@@ -29,8 +29,11 @@ var listSplitters = map[string]func(string) []string{
 	"alertmanager-url":         splitURLs,
 	"alert-webhook-file":       splitFiles,
 	"alert-pagerduty-key-file": splitFiles,
-	"mark":                     func(list string) []string { return strings.Split(list, "\n") },
+	"mark":                     splitLines,
+	"alert-threshold":          splitLines,
 }
+
+func splitLines(list string) []string { return strings.Split(list, "\n") }
 
 // separators are all that remains of a list such as "${A:-}, ${B:-}" without values.
 const separators = ", \t\r\n"

@@ -146,7 +146,8 @@ complete, or a deploy does harm; 5 no manager responded; 6 a preview found break
 	}
 	group("everyday", "For any gateway, such as a stock KrakenD:",
 		newStatus(&conn), newIncidents(&conn), newTraffic(&conn), newRequests(&conn), newDeploys(&conn), newAvailability(&conn), newObjectives(&conn),
-		newAlert(&conn), newReceivers(&conn), newSilence(&conn), newMarks(&conn), newSetup(&conn), newServices(&conn), newGrafana(&conn))
+		newAlert(&conn), newReceivers(&conn), newSilence(&conn), newMarks(&conn), newThresholds(&conn),
+		newSetup(&conn), newServices(&conn), newGrafana(&conn))
 	group("see", "For any gateway, to look closer:",
 		newTop(&conn), newNodes(&conn), newSenders(&conn), newBackends(&conn), newActivity(&conn),
 		newWeekly(&conn), newClients(&conn), newEvents(&conn), newTraces(&conn), newQuery(&conn))

@@ -115,6 +115,7 @@ func wickedManager(t *testing.T, refuses bool) string {
 		"/v1/deploys":         list[api.Deploy](),
 		"/v1/deploys/history": filled[api.UseHistory](),
 		"GET /v1/marks":       list[api.Mark](), "PUT /v1/marks": filled[api.Mark](), "/v1/marks/trial": filled[api.MarkTrial](),
+		"GET /v1/thresholds": list[api.Threshold](), "PUT /v1/thresholds": filled[api.Threshold](), "/v1/thresholds/trial": filled[api.ThresholdTrial](),
 		"/v1/objectives":     list[api.Objective](),
 		"/v1/incidents/{id}": filled[api.IncidentDetail](),
 		"/jaeger/api/traces": filled[traceAnswer](), "/jaeger/api/traces/{id}": filled[traceAnswer](),
@@ -148,7 +149,7 @@ func TestTextStaysText(t *testing.T) {
 		t.Fatal(err)
 	}
 	// What stands for the arguments in a command's line of use.
-	arguments := map[string]string{"FILE": file, "NUMBER": "1", "REVISION": "1", "FROM": "1", "TO": "1", "PROMQL": "up", "METHOD": "GET", "PATH": "/v1/events", "MATCHER...": "a=b"}
+	arguments := map[string]string{"FILE": file, "NUMBER": "1", "REVISION": "1", "FROM": "1", "TO": "1", "PROMQL": "up", "METHOD": "GET", "PATH": "/v1/events", "MATCHER...": "a=b", "CONDITION": "402 above 0 in 5m"}
 	flags := map[string][]string{
 		"binnacle top": {"-n", "1"}, "binnacle config show": {"1"}, "binnacle license simulate": {"--expire-in", "1h"},
 		"binnacle config push": {"--yes", "--rollout=all"}, "binnacle rollout start": {"--yes"},
@@ -162,6 +163,7 @@ func TestTextStaysText(t *testing.T) {
 		"binnacle revocation add": {"--expires-in", "1h", "jti"}, "binnacle revocation lift": {"jti"}, "binnacle apikey revoke": {wicked},
 
 		"binnacle marks vital": {"/a", "--yes"}, "binnacle marks optional": {"/a", "--yes"}, "binnacle marks remove": {"/a"},
+		"binnacle thresholds set": {"--yes"},
 		"binnacle objectives try": {"--target", "99"}, "binnacle objectives set": {"--target", "99", "--yes"}, "binnacle objectives delete": {"service"},
 	}
 	// These call no manager, or write what it answers into files.

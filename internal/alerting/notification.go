@@ -30,6 +30,9 @@ type Notification struct {
 	// IsSilenced holds back all but the end. IsCovered holds back the start: another conversation stands for it.
 	// Alertmanager gets a covered alert too, because it has its own ways to group and inhibit.
 	IsSilenced, IsCovered bool
+	// SparedBy has the keys of the critical incidents that harm the requests of a threshold. A receiver that has one
+	// of them open is spared its start.
+	SparedBy []string
 	// CalmSince is when the harm was last seen, if requests have been served without it since.
 	CalmSince time.Time
 	// AllClear is when people are due to hear that the incident or its outage is over, or zero.

@@ -44,7 +44,7 @@ func IsOfTraffic(name string) bool { return IsIncidentRule(name) || builtInRules
 func GroupOf(a api.Alert) (binnacle.Group, bool) {
 	group := binnacle.Group(a.Labels[binnacle.LabelGroup])
 	switch name := a.Name(); {
-	case group != "":
+	case group != "", IsOfThreshold(a):
 		return group, true
 	case IsTroubleRule(name):
 		return "", IsOfGateways(a.Labels["trouble"])

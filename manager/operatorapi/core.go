@@ -82,6 +82,9 @@ func (a *API) ReadTraffic(ctx context.Context, q api.TrafficQuery) (api.TrafficL
 	return a.counts.Read(ctx, q)
 }
 
+// Counts returns the readers of the stored traffic.
+func (a *API) Counts() traffic.API { return a.counts }
+
 // Catalog returns the names that filters can have.
 func (a *API) Catalog() *filters.Catalog { return a.catalog }
 

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 
 // The budgets in KiB. All parts but the page are loaded only where they are used.
-const BUDGETS = { page: 150, editor: 150, drafts: 2, upload: 5, saverevision: 1, objectives: 10, receivers: 10, silenceform: 5, backendnames: 3, endpointmark: 5, endpointmarks: 5, credentials: 5, license: 5, tokens: 5, audit: 5, clients: 5, programs: 5, managers: 5, groupendpoints: 5, node: 5, trace: 5, deploy: 5 };
+const BUDGETS = { page: 150, editor: 150, drafts: 2, upload: 5, saverevision: 1, objectives: 10, receivers: 10, silenceform: 5, backendnames: 3, endpointmark: 5, endpointmarks: 5, thresholdform: 5, thresholds: 5, conditions: 1, trial: 1, credentials: 5, license: 5, tokens: 5, audit: 5, clients: 5, programs: 5, managers: 5, groupendpoints: 5, node: 5, trace: 5, deploy: 5 };
 const partOf = (path) => Object.keys(BUDGETS).find((name) => path.includes(`/assets/${name}-`)) ?? "page";
 const dist = new URL("../dist", import.meta.url).pathname;
 

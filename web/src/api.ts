@@ -4007,6 +4007,121 @@ export interface TargetGroup {
   labels: Record<string, string> | null;
 }
 
+/** Threshold is a saved ThresholdSetting with its state. */
+export interface Threshold {
+  /** `id` names the one to make or to replace. Without it, one with the same filters and the same condition is replaced, or else the manager chooses an `id`. */
+  id?: string;
+  /** `name` begins its messages. It may be empty. */
+  name?: string;
+  /** `filters` are those of GET /v1/traffic without consumers, as the query of a URL. They must select one service. */
+  filters?: string;
+  condition: ThresholdCondition;
+  /** `severity` is warning, which is the default, or critical. */
+  severity?: Severity;
+  /** `hours` limits the times at which it can fire. */
+  hours?: SilenceRepeat;
+  group: string;
+  /** `service` is what people call the group. */
+  service: string;
+  /** `text` is the condition with its traffic, such as "requests below 10 in 5m at POST /checkout". */
+  text: string;
+  /** `link` is the path of that traffic in the web UI. */
+  link: string;
+  state: ThresholdState;
+  /** `since` is when it began to fire, if it fires. `suspended_since` is set while missing counts leave its verdict open. */
+  since?: string;
+  /** `since` is when it began to fire, if it fires. `suspended_since` is set while missing counts leave its verdict open. */
+  suspended_since?: string;
+  /** `value` is that of the window which ends at `judged_at`, in the unit of the condition. It lacks what was not seen. */
+  value: number | null;
+  /** `value` is that of the window which ends at `judged_at`, in the unit of the condition. It lacks what was not seen. */
+  judged_at?: string;
+  /** `warnings` say if its filters match nothing. */
+  warnings?: string[];
+  /** `from_flag` says that the manager has it from --alert-threshold. */
+  from_flag?: boolean;
+  by?: string;
+  at?: string;
+  /** `version` is for If-Match. It is empty unless the threshold is stored. */
+  version?: string;
+}
+
+/** ThresholdCondition says when a threshold fires. */
+export interface ThresholdCondition {
+  /** `measure` is requests, share, p50, p90, p95 or p99. */
+  measure: string;
+  /** `of` is a result, a status such as 402, or a class such as 5xx. A share needs it, and a quantile has none. The results are served, client_error, rejected, failed and abandoned. */
+  of?: string;
+  /** `comparison` is above or below. The value itself does not fire. */
+  comparison: string;
+  /** `value` is a number of requests, a share from 0 to 1, or seconds. */
+  value: number;
+  /** `window` is in seconds. It has whole minutes, up to a day. */
+  window: number;
+}
+
+/** A list of Threshold objects. */
+export interface ThresholdList {
+  items: Threshold[];
+  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
+  notices?: QueryNotice[];
+}
+
+/** ThresholdPeriod is a time in which a threshold fires. `until` is zero while that lasts. */
+export interface ThresholdPeriod {
+  since: string;
+  until?: string;
+}
+
+/** ThresholdPoint is a point of a trial's chart. `value` is null if there was no verdict. */
+export interface ThresholdPoint {
+  time: string;
+  value: number | null;
+}
+
+/** ThresholdSetting is the body of PUT /v1/thresholds: an alert that a team sets on the traffic of one service. */
+export interface ThresholdSetting {
+  /** `id` names the one to make or to replace. Without it, one with the same filters and the same condition is replaced, or else the manager chooses an `id`. */
+  id?: string;
+  /** `name` begins its messages. It may be empty. */
+  name?: string;
+  /** `filters` are those of GET /v1/traffic without consumers, as the query of a URL. They must select one service. */
+  filters?: string;
+  condition: ThresholdCondition;
+  /** `severity` is warning, which is the default, or critical. */
+  severity?: Severity;
+  /** `hours` limits the times at which it can fire. */
+  hours?: SilenceRepeat;
+}
+
+/** ThresholdState is the last verdict on a Threshold. */
+export type ThresholdState = "ok" | "firing" | "suspended" | "too_few_requests" | "off_hours" | "waiting";
+
+/** ThresholdTrial answers POST /v1/thresholds/trial. It says what a setting would have done. */
+export interface ThresholdTrial {
+  /** `threshold` is the setting as it would be saved, with the state that it would have now. It has the ID and the version of the one that it would replace. */
+  threshold: Threshold;
+  /** `since` and `until` are the range that was tried. It has up to 30 days. */
+  since: string;
+  /** `since` and `until` are the range that was tried. It has up to 30 days. */
+  until: string;
+  /** `is_cut` says that older counts are too coarse for the window. */
+  is_cut?: boolean;
+  /** `fired` has the last 100 times at which it would have fired, and `fired_count` counts all. */
+  fired: ThresholdPeriod[] | null;
+  /** `fired` has the last 100 times at which it would have fired, and `fired_count` counts all. */
+  fired_count: number;
+  /** `firing` is the time of all of those. `suspended` and `thin` are the times without a verdict. All are in seconds. */
+  firing: number;
+  /** `firing` is the time of all of those. `suspended` and `thin` are the times without a verdict. All are in seconds. */
+  suspended: number;
+  /** `firing` is the time of all of those. `suspended` and `thin` are the times without a verdict. All are in seconds. */
+  thin: number;
+  /** `points` has up to 240 values, each the worst of its time. */
+  points: ThresholdPoint[] | null;
+  summary: string;
+}
+
 /** TimeRange is the time from one moment to another. */
 export interface TimeRange {
   from: string;

@@ -108,6 +108,8 @@ function view(store: Store, route: Route) {
       return <LaterPage store={store} view="ObjectivesPage" key="objectives" />;
     case "marks":
       return <LaterPage store={store} view="MarksPage" key="marks" />;
+    case "thresholds":
+      return <LaterPage store={store} view="ThresholdsPage" key="thresholds" />;
     case "receivers":
       return <LaterPage store={store} view="ReceiversPage" key="receivers" />;
     case "objective":

@@ -33,6 +33,7 @@ const SELECTING = [
   "clients",
   "incidents",
   "marks",
+  "thresholds",
   "deploys",
   "objectives",
   "nodes",

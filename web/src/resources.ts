@@ -5,7 +5,7 @@
 import { lacks, may, mayReadAllTraces, mayReadConsumers, mayReadRequests } from "./access";
 import type {
   Alerts, AlertSettings, ReceiverList, APIKeys, AuditList, AuditVerdict, BackendNameList, BudgetReport, Clients, ConsumerList, Diff, EndpointChanges, EndpointList, EventList, Group, GroupList, GroupShares, Headline, Incident, IncidentDetail, IncidentList,
-  LastMinute, License, ManagerGroup, MarkList, Me, Node, NodeLogs, ObjectiveList, ProgramList, Quotas, ReasonList, RequestList, RequestSummary, RevisionList, Revocations, Rollout, RolloutList, SenderList, SessionList, SetupStepList, SilenceList, TokenList, TrafficList, Trouble, Verdict,
+  LastMinute, License, ManagerGroup, MarkList, ThresholdList, Me, Node, NodeLogs, ObjectiveList, ProgramList, Quotas, ReasonList, RequestList, RequestSummary, RevisionList, Revocations, Rollout, RolloutList, SenderList, SessionList, SetupStepList, SilenceList, TokenList, TrafficList, Trouble, Verdict,
 } from "./api";
 import { availabilityPath, peaksPath, periodPath, trialPath } from "./availability";
 import { deployPath, deploysPath, examplesPath } from "./deploys";
@@ -112,6 +112,7 @@ export const incidentRolloutPath = (i: Incident | undefined, me: Me | undefined)
   i?.rollout && (!i.until || mayReturn(i, Date.now())) && i.groups?.some((g) => may(me, "operator", "", g)) ? rolloutPath(i.rollout) : undefined;
 /** A list with only what belongs to some services. */
 export const scoped = <T>(path: Path<T>, scope: Search): Path<T> => withParams(path, scope);
+export const thresholdsPath: Path<ThresholdList> = "/v1/thresholds";
 export const marksPath: Path<MarkList> = "/v1/marks";
 export const silencesPath: Path<SilenceList> = "/v1/silences";
 export const eventsPath = (w: Window, scope: Search & { filter?: string } = {}): Path<EventList> => during("/v1/events", w, { ...scope, limit: "1000" });
@@ -333,6 +334,8 @@ export function needs(s: NeedsOf): Need[] {
       return [each(scoped(sendersPath, scope), FAST), ...(Object.keys(scope).length > 0 ? [once(sendersPath)] : []), ...picker];
     case "incidents":
       return [{ ...history, path: historyPath(w, scope), every: w.kind === "live" ? 5000 : history.every }, each(scoped(alertsPath, scope), 5000), each(scoped(silencesPath, scope)), ...picker];
+    case "thresholds":
+      return [each(scoped(thresholdsPath, scope), 10_000), ...picker];
     case "marks":
       return [each(scoped(marksPath, scope), 5000), ...picker];
     case "receivers":

@@ -5,7 +5,7 @@ import { between, windowName } from "./format";
 import { parseDuration } from "./timetext";
 
 export type Page =
-  | "incidents" | "incident" | "marks" | "receivers" | "deploys" | "deploy"
+  | "incidents" | "incident" | "marks" | "thresholds" | "receivers" | "deploys" | "deploy"
   | "overview" | "traffic" | "requests" | "clients" | "nodes" | "node" | "senders"
   | "config" | "group" | "upload" | "edit" | "groupEndpoints" | "editEndpoint" | "credentials" | "diff" | "rollout" | "objectives" | "objective"
   | "traces" | "trace" | "license" | "managers" | "tokens" | "events" | "audit";
@@ -20,6 +20,7 @@ export const PATTERNS: readonly { pattern: string; page: Page; moved?: (id: stri
   { pattern: "/incidents", page: "incidents" },
   { pattern: "/incidents/{id}", page: "incident" },
   { pattern: "/marks", page: "marks" },
+  { pattern: "/thresholds", page: "thresholds" },
   { pattern: "/receivers", page: "receivers" },
   { pattern: "/deploys", page: "deploys" },
   { pattern: "/deploys/{id}", page: "deploy" },

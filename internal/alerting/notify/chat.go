@@ -22,7 +22,7 @@ const (
 type chatLine struct {
 	state, label string
 	text         string
-	// incident is the id of that whose last line it is, or empty.
+	// incident is the target of the alert whose last line it is, or empty.
 	incident string
 }
 
@@ -126,13 +126,16 @@ func (m message) footer() string {
 	if len(m.alerts) > 1 {
 		return m.link("")
 	}
-	return m.link(m.alerts[0].Incident.ID)
+	return m.link(m.alerts[0].target())
 }
 
 // linkLabel says what the link to an incident opens, or the link to all alerts if id is empty.
 func linkLabel(id string) string {
 	if id == "" {
 		return "Open the alerts"
+	}
+	if isPath(id) {
+		return "Open the traffic"
 	}
 	return "Open incident " + id
 }
@@ -145,7 +148,7 @@ func (m message) footerLabel() string {
 	if len(m.alerts) > 1 {
 		return linkLabel("")
 	}
-	return linkLabel(m.alerts[0].Incident.ID)
+	return linkLabel(m.alerts[0].target())
 }
 
 // ownLink returns the address of a line's incident, unless the footer has it.

@@ -31,7 +31,7 @@ const (
 type item struct {
 	state string
 	api.Brief
-	// incident is its id, or empty.
+	// incident is the target of its link, or empty.
 	incident string
 }
 
@@ -80,7 +80,7 @@ func (m message) itemOf(n notice) item {
 	if groups := n.groups(); !n.hasBrief() && len(groups) == 1 && m.services != nil {
 		it.Headline = withoutMention(it.Headline, m.services().Describe(groups[0]))
 	}
-	it.Service, it.incident = cmp.Or(m.serviceOf(n.groups()), it.Service), n.Incident.ID
+	it.Service, it.incident = cmp.Or(m.serviceOf(n.groups()), it.Service), n.target()
 	return it
 }
 

@@ -28,6 +28,7 @@ type entry struct {
 	returnedGroups        []alerting.Return
 	concerned, companions []binnacle.Group
 	awaitsID, isRetold    bool
+	sparedBy              []string
 	// isFirstRelapse says that one of several causes has returned for the first time, and was the last to return.
 	isFirstRelapse bool
 	// episodes counts those of its incident, and announced those that have been announced.

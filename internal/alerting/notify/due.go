@@ -77,6 +77,7 @@ func (r *receiver) due() (due []notice, soon bool) {
 	ro := r.opts.role() // first, since a manager that leads has all that its predecessor stored
 	v := r.merged()
 	maps.DeleteFunc(v.entries, func(_ string, e *entry) bool { return !r.lookUp(e, v.list) })
+	r.spare(v.entries)
 	now := time.Now()
 	if !ro.leads {
 		r.followed = now
@@ -140,6 +141,22 @@ func (r *receiver) due() (due []notice, soon bool) {
 	return due, soon
 }
 
+// spare mutes the thresholds whose requests this receiver knows from a critical incident.
+func (r *receiver) spare(entries map[string]*entry) {
+	isPaged := map[string]bool{}
+	for _, e := range entries {
+		if e.open() && e.Worst == api.Critical && alerting.IncidentOf(e.Alert) != "" {
+			isPaged[alerting.Key(e.Alert)] = true
+		}
+	}
+	for _, e := range entries {
+		canWait := !e.open() && !e.muted && r.target.format != formatAlertmanager
+		if canWait && slices.ContainsFunc(e.sparedBy, func(key string) bool { return isPaged[key] }) {
+			e.muted, e.isCovered = true, true
+		}
+	}
+}
+
 // urgency orders the notices for people. A phone shows only the first line of a message.
 func (n notice) urgency() int {
 	const ended, recovered, known, news = 0, 1, 2, 3
@@ -183,7 +200,7 @@ func (r *receiver) lookUp(e *entry, l *list) bool {
 
 // take copies from a notification what messages need. An entry keeps its facts if that has none.
 func (e *entry) take(n *alerting.Notification) {
-	e.concerned, e.awaitsID = n.Groups, n.AwaitsID
+	e.concerned, e.awaitsID, e.sparedBy = n.Groups, n.AwaitsID, n.SparedBy
 	in := n.Incident
 	if in.Kind == "" && in.ID == "" {
 		return

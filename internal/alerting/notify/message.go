@@ -64,7 +64,17 @@ type message struct {
 
 type object = map[string]any
 
-// link returns the address of an incident on the page, or that of all alerts if id is empty. It
+// target returns what the link of an alert opens: the path of a threshold's traffic, or else the id of its incident.
+func (e entry) target() string {
+	if alerting.IsOfThreshold(e.Alert) {
+		return e.Annotations[alerting.AnnotationLink]
+	}
+	return e.Incident.ID
+}
+
+func isPath(target string) bool { return strings.HasPrefix(target, "/") }
+
+// link returns the address of a target on the page, or that of all alerts if id is empty. It
 // returns "" if the page's address is not known.
 func (m message) link(id string) string {
 	switch page := strings.TrimRight(m.page, "/"); {
@@ -72,6 +82,8 @@ func (m message) link(id string) string {
 		return ""
 	case id == "":
 		return page + "/alerts"
+	case isPath(id):
+		return page + id
 	default:
 		return page + "/incidents/" + url.PathEscape(id)
 	}
@@ -128,7 +140,7 @@ func (m message) wire(e notice) wireAlert {
 	if _, b := e.says(); e.hasBrief() && b.Headline != e.Summary() { // A team's own summary stays as it is.
 		e.annotate("summary", m.sentence(b))
 	}
-	return wireAlert{Labels: e.Labels, Annotations: e.Annotations, StartsAt: e.Since, EndsAt: e.Ended, GeneratorURL: m.link(e.Incident.ID)}
+	return wireAlert{Labels: e.Labels, Annotations: e.Annotations, StartsAt: e.Since, EndsAt: e.Ended, GeneratorURL: m.link(e.target())}
 }
 
 // alertmanager is the body of POST /api/v2/alerts.

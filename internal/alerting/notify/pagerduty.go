@@ -53,8 +53,8 @@ func (m message) pagerDuty() any {
 		payload["group"] = short(group)
 	}
 	event := object{"routing_key": m.routingKey, "event_action": action, "dedup_key": key, "payload": payload, "client": "Binnacle"}
-	if link := m.link(n.Incident.ID); link != "" {
-		event["client_url"], event["links"] = link, []object{{"href": link, "text": linkLabel(n.Incident.ID)}}
+	if link := m.link(n.target()); link != "" {
+		event["client_url"], event["links"] = link, []object{{"href": link, "text": linkLabel(n.target())}}
 	}
 	return event
 }

@@ -53,7 +53,7 @@ func rangeOf(estimate, q float64, below func(float64) float64) api.DurationRange
 
 	i := slices.IndexFunc(bounds, func(bound float64) bool {
 		from, to := edgesAround(bound)
-		return estimate <= from || (estimate <= to && shareUpTo(bound, below)+roundingError >= q)
+		return estimate <= from || (estimate <= to && ShareUpTo(bound, below)+roundingError >= q)
 	})
 	switch {
 	case i < 0:
@@ -75,9 +75,9 @@ func edgesAround(bound float64) (from, to float64) {
 	return to / edgeRatio, to
 }
 
-// shareUpTo returns the share of the durations up to a bound. The tally.Bucket around it has some of both sides.
+// ShareUpTo returns the share of the durations up to a bound. The tally.Bucket around it has some of both sides.
 // Each side was spread evenly, so the next tally.Bucket on that side shows how many.
-func shareUpTo(bound float64, below func(float64) float64) float64 {
+func ShareUpTo(bound float64, below func(float64) float64) float64 {
 	from, to := edgesAround(bound)
 	partBelow := math.Log(bound/from) / math.Log(edgeRatio)
 	if bound == bounds[len(bounds)-1] { // Longer durations are not spread, but all lie at the bound.

@@ -15,6 +15,7 @@ type Capability string
 const (
 	Marks        Capability = "marks"
 	BackendNames Capability = "names of backends"
+	Thresholds   Capability = "thresholds"
 )
 
 // ReceiverFormat returns the capability to send to a stored receiver of some format.
@@ -26,6 +27,7 @@ var firstVersions = map[Capability]string{
 	Marks:                        "0.10.0",
 	BackendNames:                 "0.10.0",
 	ReceiverFormat("googlechat"): "0.10.0",
+	Thresholds:                   "0.11.0",
 }
 
 // Require refuses the call in ctx unless each manager of the group has a capability. A manager that has not

@@ -1,4 +1,4 @@
-// Package objects keeps what people set through the API in the control state: marks, objectives, the names of
+// Package objects keeps what people set through the API in the control state: marks, thresholds, objectives, the names of
 // backends, and receivers. It does what all of them need: it follows renamed services, checks the caller's rights and
 // If-Match, bounds their number, and tells the audit log. Their features decide what a valid object is.
 package objects

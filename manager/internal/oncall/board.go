@@ -84,6 +84,7 @@ func (s *Service) tell(ctx context.Context) error {
 func (s *Service) gather() notifications.Facts {
 	f := notifications.Facts{Now: time.Now(), Rules: s.Rules.Results(), Recipients: s.Notifier.Recipients()}
 	f.Silences, f.Names = *s.Silences.Set(), s.names.get()
+	f.Thresholds, f.IsExplained = s.thresholds.Raised(), s.thresholds.IsExplained
 	alerts := slices.Clone(f.Rules.Firing)
 	var ids []string
 	for _, c := range f.Recipients.Conversations {

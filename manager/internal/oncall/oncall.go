@@ -38,6 +38,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/standby"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/thresholds"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/weekly"
 	"github.com/binnacle-project/binnacle/manager/operatorapi"
 )
@@ -51,6 +52,7 @@ type Options struct {
 	Rules      evaluator.Options
 	Receivers  notify.Options
 	Marks      marking.Options
+	Thresholds thresholds.Options
 	Objectives objectives.Options
 
 	Pipeline *pipeline.Pipeline
@@ -74,13 +76,14 @@ type Service struct {
 	Standby        *standby.Standby
 	Notifier       *notify.Notifier
 
-	o       Options
-	names   *recentNames
-	marks   *marking.Store
-	deploys *deploys.Watcher
-	weekly  weekly.Writer
-	bell    bell
-	board   board
+	o          Options
+	names      *recentNames
+	marks      *marking.Store
+	thresholds *thresholds.Service
+	deploys    *deploys.Watcher
+	weekly     weekly.Writer
+	bell       bell
+	board      board
 }
 
 // Open opens the parts. Each needs only those before it, and the loop of the notifications carries data back.
@@ -91,7 +94,7 @@ func Open(ctx context.Context, o Options) (*Service, error) {
 		return wording.Names{Services: p.Senders.Directory(), Nodes: o.Status.Registry.Names(), Backends: p.BackendNames.Directory()}
 	}}
 	for _, open := range []func(context.Context) error{
-		s.openAPI, s.openRules, s.openMarks, s.openDeploys, s.openIncidents, s.openSilences, s.openObjectives, s.openStandby, s.openNotifier,
+		s.openAPI, s.openRules, s.openMarks, s.openThresholds, s.openDeploys, s.openIncidents, s.openSilences, s.openObjectives, s.openStandby, s.openNotifier,
 	} {
 		if err := open(ctx); err != nil {
 			return nil, err
@@ -145,6 +148,18 @@ func (s *Service) openMarks(ctx context.Context) (err error) {
 	o.Backends = s.o.Pipeline.BackendNames.Directory
 	o.Log = s.o.Log.With("component", "alerts")
 	s.marks, err = marking.Open(ctx, o)
+	return err
+}
+
+func (s *Service) openThresholds(ctx context.Context) (err error) {
+	o := s.o.Thresholds
+	o.State = s.o.Status.Store
+	o.Services = s.o.Pipeline.Senders.Directory
+	o.Traffic = s.API.Counts()
+	o.Resolve = s.API.Catalog().ResolveInGroup
+	o.Changed = s.bell.ring
+	o.Log = s.o.Log.With("component", "alerts")
+	s.thresholds, err = thresholds.Open(ctx, o)
 	return err
 }
 
@@ -311,6 +326,7 @@ func (s *Service) addFeatures() {
 		s.BackendDeploys.Feature(),
 		s.Incidents.Feature(),
 		marking.API{Marks: s.marks, Known: s.API.Catalog().Known, Try: s.Incidents.TryMarks}.Feature(),
+		s.thresholds.Feature(),
 		objectives.API{Objectives: s.Objectives, Resolve: s.API.ResolveFilters}.Feature(),
 		s.Standby.Feature(),
 		weekly.API{Writer: s.weekly, Audience: s.Notifier.Audience}.Feature(),

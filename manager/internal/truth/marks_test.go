@@ -83,7 +83,8 @@ func call[T any](m *manager, id string, body any) (answer T) {
 	m.t.Helper()
 	text, err := json.Marshal(body)
 	check(m.t, err)
-	ctx := feature.WithCall(m.t.Context(), &feature.Call{Caller: access.Principal{Name: "test", Role: access.Admin}})
+	admin := access.Principal{Name: "test", Role: access.Admin}
+	ctx := feature.WithCall(m.t.Context(), &feature.Call{Caller: admin, Searches: make(chan struct{}, 1)})
 	req, w := httptest.NewRequestWithContext(ctx, http.MethodPost, "/", bytes.NewReader(text)), httptest.NewRecorder()
 	req.Header.Set("Content-Type", "application/json")
 	for _, f := range m.api.Features() {

@@ -1,12 +1,13 @@
 // The dialog that marks an endpoint. It shows which incidents the mark would have changed before it is saved.
 
-import { useEffect, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { type Action, setMark } from "../actions";
 import type { MarkLevel, MarkList, MarkSetting, MarkTrial } from "../api";
-import { send, versionOf } from "../client";
+import { versionOf } from "../client";
 import { Input, Radios, Select } from "../form/fields";
 import { Dialog } from "../form/form";
 import { useForm } from "../form/state";
+import { useTrial } from "../form/trial";
 import { parseTime, plural, when } from "../format";
 import { lookup } from "../lookup";
 import { groupValue } from "../members";
@@ -15,8 +16,6 @@ import { withParams } from "../routes";
 import type { Store } from "../store";
 import { useChosenGroups, useMembers } from "./names";
 
-/** The trial is read when nothing has been typed for so many milliseconds. */
-const TYPING_MS = 200;
 const MOST_LISTED = 5;
 
 const EFFECTS = {
@@ -58,7 +57,8 @@ export function MarkForm({ store, level, group, routes = [], backend = "", progr
     backend: draft.level === "optional" ? draft.backend.trim() : "",
   };
   const [conflicts, setConflicts] = useState(0);
-  const got = useTrial(checkRoute(setting.route) ? undefined : withParams("/v1/marks/trial", setting), conflicts);
+  const call = { method: "GET", path: withParams("/v1/marks/trial", setting) } as const;
+  const got = useTrial<MarkTrial>(checkRoute(setting.route) ? undefined : call, conflicts);
   const trial = got instanceof Error ? undefined : got;
   // The trial has the version, because each route has its own.
   const save = (action: Action) => form.run({ ...action, version: versionOf(trial?.mark) });
@@ -100,25 +100,6 @@ function isStored({ group = "", level }: MarkSetting, trial: MarkTrial | undefin
   return lookup(path, (list) =>
     list.items?.find((m) => m.level === level && m.route === trial?.mark.route && m.backend === trial.mark.backend),
   );
-}
-
-/** Returns the answer for a path, and never that for an earlier one. It reads again when round changes. */
-function useTrial(path: string | undefined, round: number): MarkTrial | Error | undefined {
-  const [got, setGot] = useState<{ path: string; answer: MarkTrial | Error }>();
-  useEffect(() => {
-    if (!path) return undefined;
-    const changed = new AbortController();
-    const take = (answer: MarkTrial | Error): void => {
-      if (!changed.signal.aborted) setGot({ path, answer });
-    };
-    const read = (): void => void send<MarkTrial>({ method: "GET", path }, changed.signal).then(take, take);
-    const timer = setTimeout(read, TYPING_MS);
-    return () => {
-      clearTimeout(timer);
-      changed.abort();
-    };
-  }, [path, round]);
-  return got?.path === path ? got?.answer : undefined;
 }
 
 function Trial({ trial: { mark, replaces, summary, incidents } }: { trial: MarkTrial }) {

@@ -20,6 +20,7 @@ const ENTRIES: Record<string, readonly [Tab, ...Tab[]]> = {
     { href: "/incidents", label: "Incidents and alerts", pages: ["incidents", "incident"] },
     { href: "/objectives", label: "Availability and objectives", pages: ["objectives", "objective"] },
     { href: "/marks", label: "Vital and optional", pages: ["marks"] },
+    { href: "/thresholds", label: "Thresholds", pages: ["thresholds"] },
     { href: "/receivers", label: "Receivers", pages: ["receivers"] },
   ],
   Deploys: [{ href: "/deploys", label: "Deploys", pages: ["deploys", "deploy"] }],

@@ -21,6 +21,7 @@ export const LOADERS = {
   ObjectivesPage: async (): Promise<View> => (await import("./objectives")).ObjectivesPage,
   ObjectivePage: async (): Promise<View> => (await import("./objectives")).ObjectivePage,
   MarksPage: async (): Promise<View> => (await import("./endpointmarks")).MarksPage,
+  ThresholdsPage: async (): Promise<View> => (await import("./thresholds")).ThresholdsPage,
   ReceiversPage: async (): Promise<View> => (await import("./receivers")).ReceiversPage,
   Programs: async (): Promise<View> => (await import("./programs")).Programs,
   UploadPage: async (): Promise<View> => (await import("./upload")).UploadPage,

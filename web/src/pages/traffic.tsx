@@ -16,6 +16,7 @@ import { useMembers } from "../components/names";
 import { NoAccess } from "../components/noaccess";
 import { Notices } from "../components/notices";
 import { SilenceButton } from "../components/silencebutton";
+import { ThresholdButton } from "../components/thresholdbutton";
 import { WindowPicker } from "../components/window";
 import { between, exact } from "../format";
 import { concerns } from "../health";
@@ -51,6 +52,7 @@ export function TrafficPage({ store }: { store: Store }) {
         <Filters store={store} search={filters} hint="A name, a path, /orders/*, 5xx, or -name to exclude it">
           <Select store={store} label="Compare with" name="compare" chosen={compare} options={{ "": "nothing", ...COMPARISONS }} />
           {lines.length > 0 && <SilenceButton key={lines.join()} store={store} subject="this traffic" presets={[{ label: "", lines }]} />}
+          {!filters.consumer && !filters.not_consumer && <ThresholdButton store={store} filters={filters} />}
         </Filters>
         <Notices store={store} notices={course?.notices} />
         {course?.unsplit?.map((u) => u.what === "consumer" && <p key={u.text} class="notice note">{u.text}</p>)}

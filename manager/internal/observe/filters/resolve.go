@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
@@ -83,6 +84,16 @@ func (c *Catalog) ResolveEncoded(ctx context.Context, encoded api.Filters, since
 		return encoded, []api.QueryNotice{}
 	}
 	return c.Resolve(ctx, typed, since, until)
+}
+
+// ResolveInGroup is ResolveForCounts for stored filters of one group. It returns them without that.
+func (c *Catalog) ResolveInGroup(ctx context.Context, encoded api.Filters, g binnacle.Group, since time.Time) (api.Filters, []api.QueryNotice) {
+	typed, err := parse(string(encoded), Params)
+	if err != nil {
+		return encoded, nil
+	}
+	typed.Group = filter.OfGroup(g)
+	return c.ResolveForCounts(ctx, typed, since, time.Time{})
 }
 
 // values yields each value of a set, with filter.Not if it is excluded and otherwise with "".

@@ -10,6 +10,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/report/words"
+	"github.com/binnacle-project/binnacle/manager/internal/objects"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/importance"
@@ -103,7 +104,7 @@ func namesOf(endpoints []api.IncidentEndpoint) (names []string) {
 func (a API) withoutService() (marks []api.Mark) {
 	d := a.Marks.o.Services()
 	for _, f := range a.Marks.flags {
-		if len(f.groups(d)) == 0 {
+		if len(objects.GroupsOf(d, f.choice)) == 0 {
 			why := "No gateway of its service has reported: --mark " + words.Argument(f.text) + "." + services.Offer("service", d.Strings())
 			marks = append(marks, api.Mark{Route: f.Route, Backend: f.Backend, Level: f.Level, FromFlag: true, Warnings: []string{why}})
 		}

@@ -3,15 +3,13 @@ package marking
 import (
 	"errors"
 	"fmt"
-	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
+	"github.com/binnacle-project/binnacle/manager/internal/objects"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/importance"
 )
 
@@ -21,9 +19,6 @@ type flagMark struct {
 	text   string
 	choice services.Choice
 }
-
-// settingName matches the beginning of a setting. Its value reaches to the next, so a name can have spaces.
-var settingName = regexp.MustCompile(`\s+([a-z]+)=`)
 
 // CheckFlags says what is wrong with the values of --mark.
 func CheckFlags(values []string) error {
@@ -54,19 +49,16 @@ func parseFlags(values []string) (all []flagMark, _ error) {
 func parseFlag(text string) (f flagMark, err error) {
 	const backend = "backend"
 
-	parts := settingName.Split(text, -1)
-	settings := url.Values{}
-	for i, match := range settingName.FindAllStringSubmatch(text, -1) {
-		name, value := match[1], strings.Trim(parts[i+1], `"'`)
+	head, settings := objects.CutSettings(text)
+	for name, values := range settings {
 		switch {
 		case !slices.Contains([]string{filter.Service, filter.Environment, filter.Group, backend}, name):
 			return f, fmt.Errorf("%.40q is no setting: want service, environment, group or backend", name)
-		case value == "" || settings.Has(name):
+		case len(values) > 1 || values[0] == "":
 			return f, errors.New(name + " needs exactly one value")
 		}
-		settings.Set(name, value)
 	}
-	level, route, _ := strings.Cut(parts[0], " ")
+	level, route, _ := strings.Cut(head, " ")
 	f = flagMark{text: text, choice: services.ChoiceOf(settings)}
 	f.Mark, err = importance.New(api.MarkLevel(level), route, settings.Get(backend))
 	return f, err
@@ -79,15 +71,4 @@ func (f flagMark) narrowness() (n int) {
 		}
 	}
 	return n
-}
-
-// groups returns the present groups of the services that a flag chooses.
-func (f flagMark) groups(d services.Directory) []binnacle.Group {
-	heirs := d.Heirs()
-	var groups []binnacle.Group
-	for _, m := range d.Select(f.choice).Members {
-		groups = append(groups, heirs.Of(m.Group))
-	}
-	slices.Sort(groups)
-	return slices.Compact(groups)
 }

@@ -99,7 +99,7 @@ func (s *Store) present() map[string]record {
 	}
 	d := s.o.Services()
 	for _, f := range s.flags {
-		for _, g := range f.groups(d) {
+		for _, g := range objects.GroupsOf(d, f.choice) {
 			r := record{Group: g, Mark: f.Mark, isFlag: true}
 			all[r.key()] = r
 		}

@@ -32,3 +32,20 @@ func (d *decider) isCovered(a api.Alert) bool {
 		return isOfItsNodes && d.Now.After(s.Since) && (s.Until.IsZero() || d.isBefore(s.Until))
 	})
 }
+
+// incidentsBehind returns the keys of the incidents that harm the requests of a threshold's alert.
+func (d *decider) incidentsBehind(a api.Alert) (keys []string) {
+	if a.Name() != alerting.ThresholdRule {
+		return nil
+	}
+	for _, in := range d.list.Current {
+		h := d.harmOf(in)
+		if h.AllEndpoints == nil {
+			h.AllEndpoints = in.Endpoints
+		}
+		if d.IsExplained(a, h.AllEndpoints) {
+			keys = append(keys, in.Key)
+		}
+	}
+	return keys
+}

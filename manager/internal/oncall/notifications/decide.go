@@ -35,6 +35,9 @@ type Facts struct {
 	Silences   silences.Set
 	Names      wording.Names
 	Recipients alerting.Recipients
+	// Thresholds has the alerts of a team's thresholds. IsExplained is thresholds.Service.IsExplained, and is needed only with them.
+	Thresholds  []api.Alert
+	IsExplained func(api.Alert, []api.IncidentEndpoint) bool
 
 	// These are needed only for the alerts about them.
 	SilentGroups []incident.Silence

@@ -79,6 +79,7 @@ func (d *decider) finish(n *alerting.Notification, ended time.Time) {
 	} else {
 		n.IsCovered = n.Redundant && alerting.IsCovered(n.Alert, d.list.Current)
 	}
+	n.SparedBy = d.incidentsBehind(n.Alert)
 	var over time.Time
 	if hasOwnTimes := n.IsRetold || (in.Kind != api.IncidentAlert && in.Kind != api.IncidentOther); hasOwnTimes {
 		over = in.Until

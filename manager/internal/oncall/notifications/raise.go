@@ -40,6 +40,7 @@ func (d *decider) raise() (alerts []api.Alert) {
 	for _, id := range slices.Sorted(maps.Keys(own)) {
 		alerts = append(alerts, own[id])
 	}
+	alerts = append(alerts, d.Thresholds...)
 	slices.SortStableFunc(alerts, alerting.Compare)
 	return alerts
 }

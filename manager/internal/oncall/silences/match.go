@@ -105,7 +105,7 @@ func (s *Set) matcherFits(one *silence, m *matcher, sub *Subject) bool {
 		return fitsAll(m, sub.kinds, m.namesKind)
 	case m.aspect == labelKind:
 		return fitsAll(m, []api.IncidentKind{cmp.Or(sub.incident.Kind, api.IncidentAlert)}, m.namesKind)
-	case sub.isHarm:
+	case sub.isHarm, sub.endpoints != nil:
 		return fitsAll(m, sub.endpoints, m.namesEndpoint)
 	}
 	// A problem of a group's gateways concerns all their endpoints.

@@ -69,7 +69,7 @@ func (s *Store) tryOnPast(ctx context.Context, one *silence) (api.SilencePreview
 }
 
 // contains reports whether windows cover all the time from since to until. A zero until stands for now.
-func (s *schedule) contains(since, until, now time.Time) bool {
+func (s *Schedule) contains(since, until, now time.Time) bool {
 	if until.IsZero() {
 		until = now
 	}

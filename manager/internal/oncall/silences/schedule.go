@@ -16,8 +16,8 @@ const (
 	day  = 24 * time.Hour
 )
 
-// A schedule has the windows of a silence that repeats.
-type schedule struct {
+// A Schedule has the weekly windows of a silence that repeats, or of a threshold.
+type Schedule struct {
 	// days has the weekdays on which a window begins.
 	days [week]bool
 	// from and until are what the zone's clocks show, counted from the midnight before the window.
@@ -25,8 +25,9 @@ type schedule struct {
 	zone        *time.Location
 }
 
-func newSchedule(r api.SilenceRepeat) (*schedule, error) {
-	s := new(schedule)
+// NewSchedule checks r.
+func NewSchedule(r api.SilenceRepeat) (*Schedule, error) {
+	s := new(Schedule)
 	if len(r.Weekdays) == 0 {
 		return nil, errors.New("repeat: want at least one weekday, such as sun")
 	}
@@ -58,7 +59,7 @@ func newSchedule(r api.SilenceRepeat) (*schedule, error) {
 var dayRanges = map[string]string{"day": "mon-sun", "daily": "mon-sun", "weekday": "mon-fri", "weekend": "sat-sun"}
 
 // addDays adds a weekday, or a range such as mon-fri.
-func (s *schedule) addDays(typed string) error {
+func (s *Schedule) addDays(typed string) error {
 	text := strings.ToLower(strings.TrimSpace(typed))
 	if days, isWord := dayRanges[strings.TrimSuffix(text, "s")]; isWord {
 		text = days
@@ -105,8 +106,8 @@ func parseTimeOfDay(text string) (time.Duration, bool) {
 	return d, d <= day
 }
 
-// repeat returns the schedule in the form that is stored and shown.
-func (s *schedule) repeat() api.SilenceRepeat {
+// Repeat returns the schedule in the form that is stored and shown.
+func (s *Schedule) Repeat() api.SilenceRepeat {
 	text := func(d time.Duration) string {
 		if d > day {
 			d -= day
@@ -122,8 +123,11 @@ func (s *schedule) repeat() api.SilenceRepeat {
 	return r
 }
 
+// Has reports whether t lies in a window.
+func (s *Schedule) Has(t time.Time) bool { return !t.Before(s.next(t).From) }
+
 // next returns the window that has t, or else the first one after it.
-func (s *schedule) next(t time.Time) api.SilenceWindow {
+func (s *Schedule) next(t time.Time) api.SilenceWindow {
 	year, month, today := t.In(s.zone).Date()
 	// Yesterday's window can reach into today. The loop ends within eight days, because some weekday is set.
 	for date := time.Date(year, month, today-1, 0, 0, 0, 0, time.UTC); ; date = date.Add(day) {
@@ -144,7 +148,7 @@ func (s *schedule) next(t time.Time) api.SilenceWindow {
 
 // instants returns when the zone's clocks first and last show a reading, which is given as a time in UTC. The two
 // differ in the hour that repeats. For a reading that the clocks skip, both are the moment of the change.
-func (s *schedule) instants(reading time.Time) (first, last time.Time) {
+func (s *Schedule) instants(reading time.Time) (first, last time.Time) {
 	offsetAt := func(t time.Time) time.Duration {
 		_, seconds := t.In(s.zone).Zone()
 		return time.Duration(seconds) * time.Second

@@ -21,7 +21,7 @@ func TestWindows(t *testing.T) {
 	const layout = "2006-01-02 15:04"
 	f := func(repeat, at, want string) {
 		t.Helper()
-		w := must(newSchedule(repeatOf(repeat))).next(must(time.Parse(layout, at)))
+		w := must(NewSchedule(repeatOf(repeat))).next(must(time.Parse(layout, at)))
 		if got := w.From.Format(layout) + " for " + w.Until.Sub(w.From).String(); got != want {
 			t.Errorf("%s at %s: got %s; want %s", repeat, at, got, want)
 		}
@@ -37,7 +37,7 @@ func TestWindows(t *testing.T) {
 	f("weekend 01:00 04:00 Europe/Berlin", "2027-10-30 12:00", "2027-10-30 23:00 for 4h0m0s")
 
 	for _, bad := range []string{"su 02:00 04:00 UTC", "sun 2 4 UTC", "sun 02:00 02:00 UTC", "sun 24:00 01:00 UTC", "sun 02:00 24:01 UTC", "sun 02:00 04:00 Local", "sun 02:00 04:00 ", "sun 02:00 04:00 Berlin"} {
-		if _, err := newSchedule(repeatOf(bad)); err == nil {
+		if _, err := NewSchedule(repeatOf(bad)); err == nil {
 			t.Errorf("%s: got no error", bad)
 		}
 	}
@@ -61,7 +61,7 @@ func TestWindowsFollowTheClocks(t *testing.T) {
 			_, before := local.Add(-day).Zone()
 			_, after := local.Add(day).Zone()
 			if got := !at.Before(s.next(at).From); got != want && (want || before == after) {
-				t.Fatalf("%s at %v: got %v; want %v", s.repeat(), local, got, want)
+				t.Fatalf("%s at %v: got %v; want %v", s.Repeat(), local, got, want)
 			}
 		}
 	}

@@ -35,7 +35,7 @@ type silence struct {
 
 	matchers []*matcher
 	// schedule is nil unless it repeats.
-	schedule *schedule
+	schedule *Schedule
 }
 
 func (s *silence) UnmarshalJSON(b []byte) error {
@@ -48,10 +48,10 @@ func (s *silence) UnmarshalJSON(b []byte) error {
 
 func (s *silence) compile() (err error) {
 	if s.Repeat != nil {
-		if s.schedule, err = newSchedule(*s.Repeat); err != nil {
+		if s.schedule, err = NewSchedule(*s.Repeat); err != nil {
 			return err
 		}
-		s.Repeat = new(s.schedule.repeat())
+		s.Repeat = new(s.schedule.Repeat())
 	}
 	return s.compileMatchers()
 }

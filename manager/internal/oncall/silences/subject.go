@@ -9,6 +9,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
@@ -63,6 +64,8 @@ func SubjectOf(a api.Alert, in *api.Incident, line string, harms ...Harm) *Subje
 		sub.addHarms(harms)
 	case sub.isHarm:
 		sub.addHarmsOfFixedRule(harms)
+	case alerting.IsOfThreshold(a) && a.Labels[tally.LabelRoute] != "":
+		sub.endpoints = []api.IncidentEndpoint{{Group: sub.groups[0], Method: a.Labels[tally.LabelMethod], Route: a.Labels[tally.LabelRoute]}}
 	default:
 		sub.backends = in.Backends
 	}

@@ -104,6 +104,8 @@ var deeds = map[string]deed{
 	"PATCH /v1/alert-settings":        {"change", "changed", "[the setup of alerts]"},
 	"PUT /v1/marks":                   {"set", "set", "[the mark of an endpoint]"},
 	"DELETE /v1/marks":                {"remove", "removed", "[the mark of an endpoint]"},
+	"PUT /v1/thresholds":              {"set", "set", "[a threshold]"},
+	"DELETE /v1/thresholds/{id}":      {"remove", "removed", "[a threshold]"},
 	"PUT /v1/objectives":              {"set", "set", "[an objective]"},
 	"DELETE /v1/objectives":           {"delete", "deleted", "[an objective]"},
 	"PUT /v1/setup/{id}/dismissal":    {"dismiss", "dismissed", "a setup step"},

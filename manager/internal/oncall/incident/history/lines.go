@@ -20,6 +20,10 @@ func lineRecords(lines []api.Trouble, alerts []api.Alert, seen map[string]time.T
 		if alerting.IsIncidentRule(a.Name()) || alerting.IsTroubleRule(a.Name()) || a.Redundant {
 			continue // an incident or a line has its own record
 		}
+		if alerting.IsOfThreshold(a) {
+			records = append(records, thresholdRecord(a))
+			continue
+		}
 		records = append(records, Record{Group: validGroup(a.Labels[binnacle.LabelGroup]), Incident: api.Incident{
 			Key: alerting.Key(a), Kind: api.IncidentAlert, Alert: a.Name(),
 			Severity: a.Severity(), Since: a.Since, Link: "/alerts",
@@ -47,6 +51,16 @@ func lineRecords(lines []api.Trouble, alerts []api.Alert, seen map[string]time.T
 		}})
 	}
 	return records[:min(len(records), maxLines)]
+}
+
+func thresholdRecord(a api.Alert) Record {
+	g, _ := alerting.GroupOf(a)
+	link := a.Annotations[alerting.AnnotationLink]
+	return Record{Group: g, Incident: api.Incident{
+		Key: alerting.Key(a), Kind: api.IncidentAlert, Alert: a.Name(), Groups: []binnacle.Group{g},
+		Severity: a.Severity(), Since: a.Since, Link: link,
+		Summary: []api.Phrase{{Text: "Threshold", Severity: a.Severity(), Link: link}, {Text: ": " + sentence(a.Summary())}},
+	}}
 }
 
 // validGroup returns the label of a user's rule if it can name a group.
