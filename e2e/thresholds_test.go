@@ -21,27 +21,38 @@ func TestAThresholdIsSetOnAPhone(t *testing.T) {
 	testkit.Parallel(t)
 	box := startPostbox(t)
 	c := startManager(t, "--alert-webhook", "slack="+box.URL+"/chat", "--alert-page-url", "http://binnacle.test",
-		"--alert-threshold", "requests above 100000 in 1m route=GET /pay name=Flood")
+		"--alert-threshold", "requests above 100000 in 1m route=GET /pay service=shop name=Flood")
 	backend := httptest.NewServer(respondWithStatus(http.StatusPaymentRequired, "{}"))
 	t.Cleanup(backend.Close)
-	gateway := c.startTracingStock(object{"version": 3, "endpoints": []object{{
-		"endpoint": "/pay", "output_encoding": "no-op",
-		"backend": []object{{"host": []string{backend.URL}, "url_pattern": "/", "encoding": "no-op"}},
-	}}})
-	t.Cleanup(repeat(t, time.Second, func(int) { _ = once(defaultClient, "http://"+gateway+"/pay") }))
-	c.awaitCLI(0, "/pay", "traffic", "--by", "endpoint")
-	if _, stderr, code := c.cli("thresholds", "set", "p95 above 800ms in 5m", "--yes"); code != 1 || !strings.Contains(stderr, "750ms, 1s") {
+	conf := func() object {
+		return object{"version": 3, "endpoints": []object{{
+			"endpoint": "/pay", "output_encoding": "no-op",
+			"backend": []object{{"host": []string{backend.URL}, "url_pattern": "/", "encoding": "no-op"}},
+		}}}
+	}
+	// The stock gateway reports first, so it has the group without a name.
+	for _, start := range []func() string{
+		func() string { return c.startTracingStock(conf()) },
+		func() string { return c.addNode("gw-1", conf()).addr },
+	} {
+		gateway := start()
+		t.Cleanup(repeat(t, time.Second, func(int) { _ = once(defaultClient, "http://"+gateway+"/pay") }))
+		c.awaitCLI(0, "/pay", "traffic", "--by", "endpoint")
+	}
+	c.awaitCLI(0, "/pay", "traffic", "--by", "endpoint", "--group", "default")
+	if _, stderr, code := c.cli("thresholds", "set", "p95 above 800ms in 5m", "--service", "shop", "--yes"); code != 1 || !strings.Contains(stderr, "750ms or 1s") {
 		t.Errorf("a latency between two buckets: got exit code %d and %q; want the bounds", code, stderr)
 	}
 
 	phone := newTab(t, browser(t, 390, 800), c)
 	phone.do(chromedp.EmulateViewport(390, 800))
-	phone.open(c.base + "/traffic?method=GET&route=/pay")
+	phone.open(c.base + "/traffic?group=default&method=GET&route=/pay")
 	phone.click("alert-me")
 	phone.typeInto("threshold-of", "402")
 	phone.typeInto("threshold-value", "0")
 	phone.typeInto("threshold-window", "1m")
-	phone.wait("the trial is there", shows("threshold-trial", "402 above 0 in 1m at GET /pay"))
+	phone.wait("the trial is there", shows("threshold-trial", "402 above 0 in 1m at GET /pay, in default"))
+	phone.wait("the fields have their frames", `getComputedStyle(document.querySelector('[data-testid="threshold-value"]')).borderTopWidth !== "0px"`)
 	phone.accessible("the dialog of a threshold")
 	phone.wait("the dialog fits", `(d => d.scrollWidth <= d.clientWidth)(document.querySelector('dialog[open]'))`)
 	phone.click("confirm")

@@ -81,4 +81,4 @@ func (s *share) whileReading(read func() ([]byte, error), end func(error)) ([]by
 }
 
 var errSlow = errors.New("the export arrived slowly, and was ended because others waited for its place: " +
-	"send smaller batches, or fewer at once")
+	"use a faster connection, or smaller batches")

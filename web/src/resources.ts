@@ -360,6 +360,7 @@ export function needs(s: NeedsOf): Need[] {
       const revisions = groupsOfEndpoint(meant, me, data).flatMap((g) => [each(changesPath(g.name, f), 60_000), each(revisionsPath(g.name), 60_000)]);
       return [
         ...course, ...(names.some((n) => data.has(n.path)) ? names : later(...names)), ...(configured ? [configured] : []),
+        ...(may(me, "operator") ? picker.slice(members.length) : []), // for the service that a dialog opens with
         ...(countsCalls(question) ? [costly(ejectedPath(w), SLOW), each(backendNamesPath, 60_000)] : []),
         ...(f.backend ? [costly(repeatedPath(w, "failovers")), costly(repeatedPath(w, "retries"))] : []),
         ...(f.route ? [costly(splitPath(meant)), ...(may(me, "operator") ? [once(groupsPath)] : []), ...revisions] : []),

@@ -226,6 +226,24 @@ func TestAThresholdIsSparedOnlyWhereItsIncidentIsOpen(t *testing.T) {
 	})
 }
 
+func TestAWarningBesideAnOutageSparesNoThreshold(t *testing.T) {
+	inCompany(t, func(*manager) {}, func(c *company) {
+		g := c.startGateway(10, "store", "production")
+		defer g.stop()
+		serve := func(offers response, search time.Duration) func(int) {
+			return func(int) {
+				g.serveOne("/offers", offers, 15*ms)
+				g.serveOne("/offers", offers, 15*ms)
+				g.serveOne("/search", served, search)
+			}
+		}
+		c.pass(10*minute, serve(served, 15*ms))
+		c.setThreshold("search", "p95 above 1s in 5m", "/search")
+		c.pass(3*minute, serve(unavailable, 1400*ms))
+		c.want("the lines", statesOf(c.linesOf("search")), []string{"CRITICAL"})
+	})
+}
+
 func (c *company) silenceFor(d time.Duration, text string) {
 	matcher, err := api.ParseMatcher(text)
 	check(c.t, err)

@@ -1,6 +1,6 @@
 // The dialog that marks an endpoint. It shows which incidents the mark would have changed before it is saved.
 
-import { useState } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
 import { type Action, setMark } from "../actions";
 import type { MarkLevel, MarkList, MarkSetting, MarkTrial } from "../api";
 import { versionOf } from "../client";
@@ -14,7 +14,7 @@ import { groupValue } from "../members";
 import type { Path } from "../need";
 import { withParams } from "../routes";
 import type { Store } from "../store";
-import { useChosenGroups, useMembers } from "./names";
+import { useLikeliestGroup, useMembers } from "./names";
 
 const MOST_LISTED = 5;
 
@@ -42,12 +42,9 @@ const checkRoute = (text: string) =>
 
 export function MarkForm({ store, level, group, routes = [], backend = "", progress, onClose }: MarkProps) {
   const services = useMembers(store).filter((m) => m.renamed_to === undefined);
-  const isChosen = useChosenGroups(store);
-  const [opened] = useState(() => {
-    const chosen = services.filter((m) => isChosen([m.group]));
-    const likeliest = chosen.find((m) => m.environment?.startsWith("prod")) ?? chosen[0];
-    return { values: { level, of: groupValue(group ?? likeliest?.group), route: routes[0] ?? "", backend } };
-  });
+  const likeliest = useLikeliestGroup(store);
+  const of = group === undefined ? likeliest : groupValue(group);
+  const opened = useMemo(() => ({ values: { level, of, route: routes[0] ?? "", backend } }), [of]);
   const form = useForm(store, "mark", opened);
   const { value: draft, field } = form;
   const setting = {

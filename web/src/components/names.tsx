@@ -28,6 +28,14 @@ export function useChosenGroups(store: Store): (groups: readonly string[] | unde
   return (groups) => Object.keys(scope).length === 0 || chosen.some((m) => groups?.includes(m.group));
 }
 
+/** Returns the group that a new setting is most likely for: one that the view selects, and production before others. */
+export function useLikeliestGroup(store: Store): string {
+  const isChosen = useChosenGroups(store);
+  const chosen = useMembers(store).filter((m) => m.renamed_to === undefined && isChosen([m.group]));
+  const likeliest = chosen.find((m) => m.environment?.startsWith("prod")) ?? chosen[0];
+  return likeliest ? groupValue(likeliest.group) : "";
+}
+
 const LABELS = { service: "Service", environment: "Environment" } as const;
 
 export function NamePicker({ store }: { store: Store }) {

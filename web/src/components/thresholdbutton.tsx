@@ -13,7 +13,7 @@ const load = async () => (await import("./thresholdform")).ThresholdForm;
 export function ThresholdButton(p: Pick<ThresholdProps, "store" | "filters" | "old">) {
   const dialog = useDialog();
   if (!may(p.store.state.me, "operator", "", p.old?.group)) return null;
-  const progress = `threshold/${p.old?.id ?? ""}`;
+  const progress = `threshold/${p.old?.id ?? JSON.stringify(p.filters)}`;
   return (
     <>
       <span class="act">

@@ -1,6 +1,6 @@
 // The dialog that sets an alert on traffic. It shows when that would have fired before it is saved.
 
-import { useState } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
 import type { Action } from "../actions";
 import type { Threshold, ThresholdSetting, ThresholdTrial } from "../api";
 import { localZone } from "../availability";
@@ -19,11 +19,15 @@ import { withParams } from "../routes";
 import type { Search } from "../search";
 import { WEEKDAYS } from "../silences";
 import type { Store } from "../store";
-import { useChosenGroups, useMembers } from "./names";
+import { useLikeliestGroup, useMembers } from "./names";
 import { Plot } from "./plot";
 
 const MOST_LISTED = 3;
 const OUTCOMES = ["failed", "served", "rejected", "client error", "abandoned", "5xx", "4xx"];
+const LINES = [
+  { label: "measure", stroke: "accent", width: 2 },
+  { label: "threshold", stroke: "failed", dash: [4, 4] },
+];
 const WINDOWS = ["1m", "5m", "15m", "1h", "24h"];
 
 export interface ThresholdProps {
@@ -71,12 +75,9 @@ function settingOf(d: Draft, filters: Search, id: string): ThresholdSetting | un
 
 export function ThresholdForm({ store, filters, old, progress, onClose }: ThresholdProps) {
   const services = useMembers(store).filter((m) => m.renamed_to === undefined);
-  const isChosen = useChosenGroups(store);
-  const [opened] = useState(() => {
-    const chosen = services.filter((m) => isChosen([m.group]));
-    const likeliest = chosen.find((m) => m.environment?.startsWith("prod")) ?? chosen[0];
-    return { values: draftOf(groupValue(old?.group ?? likeliest?.group), old) };
-  });
+  const likeliest = useLikeliestGroup(store);
+  const group = old ? groupValue(old.group) : likeliest;
+  const opened = useMemo(() => ({ values: draftOf(group, old) }), [group]);
   const form = useForm(store, "threshold", opened);
   const { value: draft, field } = form;
   const setting = settingOf(draft, filters, old?.id ?? "");
@@ -194,7 +195,10 @@ function Trial({ trial: { threshold, summary, since, until, points, fired } }: {
   return (
     <>
       <p>
-        <strong>{threshold.text}.</strong> {summary}
+        <strong>
+          {threshold.text}, in {threshold.service}.
+        </strong>{" "}
+        {summary}
       </p>
       {threshold.warnings?.map((text) => (
         <p key={text} class="note">
@@ -205,10 +209,7 @@ function Trial({ trial: { threshold, summary, since, until, points, fired } }: {
         <Plot
           testid="threshold-chart"
           label={`The measure and its threshold. ${summary}`}
-          lines={[
-            { label: "measure", stroke: "--accent" },
-            { label: "threshold", stroke: "--failed", dash: [4, 4] },
-          ]}
+          lines={LINES}
           columns={[values.map((p) => unix(p.time)), values.map((p) => p.value), values.map(() => condition.value)]}
           from={unix(since)}
           to={unix(until)}
@@ -222,9 +223,10 @@ function Trial({ trial: { threshold, summary, since, until, points, fired } }: {
         />
       )}
       <ul>
-        {periods.slice(-MOST_LISTED).map(([from, to]) => (
-          <li key={from}>
-            {when(1000 * from, Date.now())}, for {span(1000 * (to - from))}
+        {(fired ?? []).slice(-MOST_LISTED).map((p) => (
+          <li key={p.since}>
+            {when(1000 * unix(p.since), Date.now())},{" "}
+            {p.until ? `for ${span(1000 * (unix(p.until) - unix(p.since)))}` : "until now"}
           </li>
         ))}
       </ul>

@@ -39,11 +39,15 @@ func (d *decider) incidentsBehind(a api.Alert) (keys []string) {
 		return nil
 	}
 	for _, in := range d.list.Current {
-		h := d.harmOf(in)
-		if h.AllEndpoints == nil {
-			h.AllEndpoints = in.Endpoints
+		// A cause that is only a warning spares nothing, even beside a critical one.
+		if len(in.Episodes) > 0 {
+			in.Episodes = slices.DeleteFunc(slices.Clone(in.Episodes), func(e api.IncidentEpisode) bool { return e.Severity != api.Critical })
+			if len(in.Episodes) == 0 {
+				continue
+			}
 		}
-		if d.IsExplained(a, h.AllEndpoints) {
+		harmed := d.harmOf(in).AllEndpoints
+		if d.IsExplained(a, harmed) {
 			keys = append(keys, in.Key)
 		}
 	}

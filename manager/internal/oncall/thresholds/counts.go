@@ -11,6 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/krakend"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/report/results"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
@@ -91,8 +92,12 @@ func (m meter) extend(ctx context.Context, s *series, since, until time.Time) (h
 	if isStatus(m.condition.Of) {
 		q.By = "status"
 	}
+	store, err := m.traffic.History()
+	if err != nil {
+		return false, err
+	}
 	for q.Since = since; q.Since.Before(until); q.Since = q.Until {
-		q.Until = timerange.Earlier(q.Since.Truncate(day).Add(day), until)
+		q.Until = timerange.Earlier(endOfPart(store, q.Since), until)
 		list, rows, err := m.traffic.ReadTimed(ctx, q)
 		if err != nil {
 			return false, err
@@ -115,6 +120,17 @@ func (m meter) extend(ctx context.Context, s *series, since, until time.Time) (h
 		}
 	}
 	return hasSkipped, nil
+}
+
+// endOfPart returns where a read from a time on ends: with its day, or where finer steps are kept.
+func endOfPart(store tally.History, since time.Time) time.Time {
+	end := since.Truncate(day).Add(day)
+	for at := since.Truncate(time.Hour).Add(time.Hour); at.Before(end); at = at.Add(time.Hour) {
+		if store.Resolution(at) != store.Resolution(since) {
+			return at
+		}
+	}
+	return end
 }
 
 func isStatus(of string) bool { return of != "" && of[0] <= '9' }

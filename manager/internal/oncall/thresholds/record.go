@@ -153,5 +153,8 @@ func checkBound(c api.ThresholdCondition) error {
 	for _, bound := range krakend.Bounds() {
 		values = append(values, c.Format(bound))
 	}
-	return fmt.Errorf("a stock KrakenD counts durations in buckets, which cannot decide %s; choose one of %s", c.Format(c.Value), strings.Join(values, ", "))
+	next, _ := slices.BinarySearch(krakend.Bounds(), c.Value)
+	nearest := strings.Join(values[max(next-1, 0):min(next+1, len(values))], " or ")
+	return fmt.Errorf("use %s in place of %s: a stock KrakenD reports only how many requests took longer than %s",
+		nearest, c.Format(c.Value), strings.Join(values, ", "))
 }

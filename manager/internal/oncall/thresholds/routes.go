@@ -88,7 +88,7 @@ func (s *Service) warningsOf(ctx context.Context, w *watch) (warnings []string) 
 		}
 	}
 	if err := checkBound(w.Condition); err != nil && s.o.Traffic.HasStock(w.Group) {
-		warnings = append(warnings, "Its verdicts are estimates: "+err.Error()+".")
+		warnings = append(warnings, "Its verdicts are estimates; "+err.Error()+".")
 	}
 	// A threshold can well be about a status that does not occur.
 	if warnings != nil || w.filter.Status.Only != nil || w.filter.Reason.Only != nil {

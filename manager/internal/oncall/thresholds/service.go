@@ -162,7 +162,7 @@ func (l *loop) round(ctx context.Context) (isBehind bool, err error) {
 		// The store needs a moment for the step that has just ended.
 		until := timerange.Earlier(reported, now.Add(-lookEvery)).Truncate(time.Minute)
 		isBehind = isBehind || until.Before(now.Truncate(time.Minute))
-		watches = slices.DeleteFunc(watches, func(w *watch) bool { return !w.course.at.Before(until) })
+		watches = slices.DeleteFunc(watches, func(w *watch) bool { return !w.read.Before(until) })
 		if len(watches) > 0 {
 			l.isOutdated = true
 			err = errors.Join(err, l.judgeGroup(ctx, g, watches, until))
@@ -189,6 +189,7 @@ func (l *loop) judgeGroup(ctx context.Context, g binnacle.Group, watches []*watc
 			w.resolve(ctx, &l.o)
 		}
 		after := w.judgedUntil(until)
+		w.read = until
 		// The hour before a window serves the counts that are spread across its start.
 		since := w.series.keep(after.Add(-w.Condition.Length()-time.Hour), until)
 		if _, failure := w.meter.extend(ctx, &w.series, since, until); failure != nil {
@@ -203,7 +204,7 @@ func (l *loop) judgeGroup(ctx context.Context, g binnacle.Group, watches []*watc
 
 // judgedUntil returns the time after which windows are to be judged. A new watch begins with the last minute before it was saved.
 func (w *watch) judgedUntil(until time.Time) time.Time {
-	after := w.course.at
+	after := w.read
 	if after.IsZero() {
 		after = timerange.Earlier(w.At.Truncate(time.Minute), until).Add(-time.Minute)
 	}

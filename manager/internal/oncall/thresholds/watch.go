@@ -23,7 +23,9 @@ type watch struct {
 	// resolved is when the names in its filters were last looked up.
 	resolved time.Time
 	series   series
-	course   course
+	// read is where the last round has ended. Its verdict can be older, if only hours are kept of the window's start.
+	read   time.Time
+	course course
 	// seen is the count of the last window, and value its measure.
 	seen  count
 	value *float64
