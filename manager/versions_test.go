@@ -25,7 +25,7 @@ import (
 
 // takesNoVersion lists the writing routes that need none, by the reason.
 var takesNoVersion = map[string]string{
-	"It stores nothing.": "postPrometheus diffConfig testAlert testReceiver tryRequest",
+	"It stores nothing.": "postPrometheus diffConfig testAlert testReceiver tryRequest tryThreshold",
 	"It only adds, and refuses a name that is taken.": "addIncidentNote addReceiver beginDeviceLogin collectLogin createAPIKey " +
 		"createLoginCode createSilence createToken inviteManager logIn recordBackendDeploy startPreview",
 	"It ends an access or a harm, which no stale version may delay.": "abortRollout backChannelLogout endOldClusterKey endSession endSilence " +

@@ -77,7 +77,7 @@ func (p *bodyPool) read(ctx context.Context, w http.ResponseWriter, req *http.Re
 	if req.ContentLength > limit {
 		return nil, refuse(tooLarge, "the body has %d bytes, more than %d: send smaller batches", req.ContentLength, limit)
 	}
-	body := &deadlineBody{ReadCloser: req.Body, rc: http.NewResponseController(w), stall: p.stall, end: time.Now().Add(p.total)}
+	body := &deadlineBody{ReadCloser: req.Body, rc: *http.NewResponseController(w), stall: p.stall, end: time.Now().Add(p.total)}
 	return sh.whileReading(func() ([]byte, error) {
 		return p.inflate(ctx, http.MaxBytesReader(w, body, limit), req.Header.Get("Content-Encoding"), limit, sh)
 	}, body.interrupt)
@@ -109,7 +109,7 @@ const (
 // deadlineBody is a request body that fails if it stalls.
 type deadlineBody struct {
 	io.ReadCloser
-	rc    *http.ResponseController
+	rc    http.ResponseController
 	stall time.Duration
 	end   time.Time
 	set   time.Time // when the deadline was last extended

@@ -106,7 +106,8 @@ func (h *httpHandler) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 func (h *httpHandler) serve(w http.ResponseWriter, req *http.Request, json bool) ([]byte, Result, error) {
 	var none Result
 	ctx := req.Context()
-	origin, err := runIdentify(h.identify, ctx, senderOf(req))
+	from := senderOf(req)
+	origin, err := runIdentify(h.identify, ctx, from)
 	if err != nil {
 		return nil, none, err
 	}
@@ -123,7 +124,7 @@ func (h *httpHandler) serve(w http.ResponseWriter, req *http.Request, json bool)
 			h.r.admission.leave()
 		}
 	}()
-	sh := h.r.openShare(senderOf(req), h.sig)
+	sh := h.r.openShare(from, h.sig)
 	defer sh.Release()
 	body, err := h.r.bodies.read(ctx, w, req, h.r.o.MaxBytes, sh)
 	if err != nil {

@@ -15,7 +15,7 @@ const memoryWait = 3 * time.Second
 
 // A share is the part of the budget that one request holds.
 type share struct {
-	*membudget.Share
+	membudget.Share
 	r     *Receiver
 	sig   signal
 	owner membudget.Owner
@@ -28,7 +28,7 @@ func (r *Receiver) openShare(from Sender, sig signal) *share {
 		class = membudget.Counts
 	}
 	owner := membudget.Owner{Addr: from.Peer.Addr(), Name: from.Header("User-Agent")}
-	return &share{r.o.Budget.Open(class, owner), r, sig, owner}
+	return &share{*r.o.Budget.Open(class, owner), r, sig, owner}
 }
 
 // stored returns the memory that a body takes until it is stored, apart from its decoded form.

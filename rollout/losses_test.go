@@ -19,9 +19,9 @@ func TestEveryGroupNeedsConsentToLoseAProtection(t *testing.T) {
 		// lacks has the flags that the refusal names.
 		lacks string
 	}{
-		"nothing":           {api.NewRollout{}, "--accept '" + first + "' --accept '" + second + "' "},
-		"a skipped preview": {api.NewRollout{SkipPreview: "no time"}, "--accept '" + first + "' --accept '" + second + "' "},
-		"one of two":        {api.NewRollout{Accept: []string{first}}, "add --accept '" + second + "' "},
+		"nothing":           {api.NewRollout{}, "--accept '" + first + "' --accept '" + second + "',"},
+		"a skipped preview": {api.NewRollout{SkipPreview: "no time"}, "--accept '" + first + "' --accept '" + second + "',"},
+		"one of two":        {api.NewRollout{Accept: []string{first}}, "add --accept '" + second + "',"},
 		"another kind":      {api.NewRollout{Accept: []string{"check_lost"}}, "--accept '" + first + "'"},
 		"both":              {api.NewRollout{Accept: []string{first, second}}, ""},
 		"their kind":        {api.NewRollout{Accept: []string{"protection_lost"}}, ""},

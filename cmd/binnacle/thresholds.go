@@ -43,7 +43,7 @@ func printThresholds(w io.Writer, list []api.Threshold) {
 	for _, t := range list {
 		value := dash
 		if t.Value != nil {
-			value = t.Condition.Round(*t.Value)
+			value = onlyIf(t.Condition.Quantile() > 0, "about ") + t.Condition.Round(*t.Value)
 		}
 		notes := t.Warnings
 		if !t.SuspendedSince.IsZero() {

@@ -10,6 +10,8 @@ const (
 
 	// LabelThreshold has the id of the threshold, and AnnotationLink the path of its traffic in the web UI.
 	LabelThreshold, AnnotationLink = "threshold", "link"
+	// AnnotationName has the name of the threshold, or else its condition. The summary changes with the value.
+	AnnotationName = "name"
 )
 
 // IsOfThreshold reports whether a threshold has raised an alert.

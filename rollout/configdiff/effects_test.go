@@ -94,7 +94,7 @@ func TestANewServerClosesWebSockets(t *testing.T) {
 	f := func(blocks, before, after, want string) {
 		t.Helper()
 		file := func(keys string) []byte {
-			const format = `{"version": 3, %s "endpoints": [{"endpoint": "/ws", "extra_config": {%s}, "backend": [{"host": ["ws://chat"], "url_pattern": "/"}]}]}`
+			const format = `{"version": 3, %s "endpoints": [{"endpoint": "/ws", "extra_config": {%s}, "backend": [{"host": ["ws://chat"], "disable_host_sanitize": true, "url_pattern": "/"}]}]}`
 			return fmt.Appendf(nil, format, keys, blocks)
 		}
 		var got string

@@ -107,6 +107,9 @@ func (n notice) end() item {
 		b = brief.During(b, cmp.Or(n.start, n.Incident.Since), n.Incident.Until)
 		return closing(b, n.lasted(), n.ending() == "")
 	}
+	if n.Name() == alerting.ThresholdRule {
+		b.Headline = cmp.Or(n.Annotations[alerting.AnnotationName], b.Headline)
+	}
 	ended := api.Brief{Headline: fmt.Sprintf("the alert “%s” has ended, after %s", b.Headline, roundly(n.lasted()))}
 	if n.hasBrief() { // A changed rule can end before its incident.
 		ended = brief.With(ended, api.BriefImpact, brief.Line(b, api.BriefImpact))

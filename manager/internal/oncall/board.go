@@ -84,13 +84,14 @@ func (s *Service) tell(ctx context.Context) error {
 func (s *Service) gather() notifications.Facts {
 	f := notifications.Facts{Now: time.Now(), Rules: s.Rules.Results(), Recipients: s.Notifier.Recipients()}
 	f.Silences, f.Names = *s.Silences.Set(), s.names.get()
-	f.Thresholds, f.IsExplained = s.thresholds.Raised(), s.thresholds.IsExplained
 	alerts := slices.Clone(f.Rules.Firing)
 	var ids []string
 	for _, c := range f.Recipients.Conversations {
 		alerts = append(alerts, c.Alert)
 		ids = append(ids, c.IncidentID)
 	}
+	f.Thresholds = s.thresholds.Raised()
+	f.Watched = s.thresholds.Subjects(slices.Concat(f.Thresholds, alerts))
 	f.Incidents = s.Incidents.View(f.Now, ids)
 	if len(alerts)+len(f.Incidents.Steady.ByRule) == 0 {
 		return f

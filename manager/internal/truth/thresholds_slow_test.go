@@ -178,11 +178,14 @@ func TestWhatWasNotSeenIsNeitherZeroNorFine(t *testing.T) {
 		pass(7*minute, 30)
 		c.setThreshold("few", "requests below 10 in 5m", "/checkout")
 		c.setThreshold("many", "requests above 50 in 5m", "/rates")
+		c.setThreshold("brief", "requests below 10 in 1m", "/rates")
+		c.setThreshold("busy", "requests above 10 in 1m", "/rates")
 		pass(2*minute, 30)
 		g.link.cuts.Add(1)
 		pass(14*minute, 30)
 		c.want("the states", []any{c.threshold("few").State, c.threshold("few").Value, c.threshold("many").State}, []any{"suspended", nil, "firing"})
 		c.want("the lines so far", statesOf(slices.Concat(c.linesOf("few"), c.linesOf("many"))), []string{"CRITICAL"})
+		c.want("the lines of short windows", statesOf(slices.Concat(c.linesOf("brief"), c.linesOf("busy"))), []string{"CRITICAL"})
 		pass(9*minute, 30)
 		c.want("the warning", statesOf(c.linesOf("few")), []string{"WARNING"})
 		g.link.cuts.Add(-1)
@@ -241,6 +244,25 @@ func TestAWarningBesideAnOutageSparesNoThreshold(t *testing.T) {
 		c.setThreshold("search", "p95 above 1s in 5m", "/search")
 		c.pass(3*minute, serve(unavailable, 1400*ms))
 		c.want("the lines", statesOf(c.linesOf("search")), []string{"CRITICAL"})
+	})
+}
+
+func TestNeitherAYoungServiceNorADeploySuspendsAVerdict(t *testing.T) {
+	inCompany(t, func(*manager) {}, func(c *company) {
+		g := c.startGateway(10, "store", "production")
+		defer g.stop()
+		c.pass(25*sec, nil) // It has no requests at first.
+		c.shopFor(minute, g)
+		c.setThreshold("unpaid", "402 above 0 in 10m", "/offers")
+		c.setThreshold("daily", "402 above 0 in 24h", "/offers")
+		for range 2 {
+			c.shopFor(11*minute, g)
+			c.want("the states", []any{c.threshold("unpaid").State, c.threshold("daily").State}, []any{"ok", "waiting"})
+			g.restart()
+			c.shopFor(2*minute, g)
+			c.want("the state after a deploy", c.threshold("unpaid").State, "ok")
+		}
+		c.want("the lines", len(c.linesOf("daily")), 0)
 	})
 }
 

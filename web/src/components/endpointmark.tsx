@@ -14,7 +14,7 @@ import { groupValue } from "../members";
 import type { Path } from "../need";
 import { withParams } from "../routes";
 import type { Store } from "../store";
-import { useLikeliestGroup, useMembers } from "./names";
+import { useServiceOptions } from "./names";
 
 const MOST_LISTED = 5;
 
@@ -41,8 +41,7 @@ const checkRoute = (text: string) =>
   /^(\w+ +)?\//.test(text) ? undefined : "Enter a route such as POST /orders, or a prefix such as /offers/*.";
 
 export function MarkForm({ store, level, group, routes = [], backend = "", progress, onClose }: MarkProps) {
-  const services = useMembers(store).filter((m) => m.renamed_to === undefined);
-  const likeliest = useLikeliestGroup(store);
+  const { options, likeliest } = useServiceOptions(store);
   const of = group === undefined ? likeliest : groupValue(group);
   const opened = useMemo(() => ({ values: { level, of, route: routes[0] ?? "", backend } }), [of]);
   const form = useForm(store, "mark", opened);
@@ -70,11 +69,7 @@ export function MarkForm({ store, level, group, routes = [], backend = "", progr
     >
       <Radios of={field("level")} label="It is" options={{ vital: "vital", optional: "optional" }} />
       <p>{EFFECTS[draft.level]}</p>
-      <Select
-        of={field("of")}
-        label="Service"
-        options={Object.fromEntries(services.map((m) => [groupValue(m.group), m.display_name]))}
-      />
+      <Select of={field("of")} label="Service" options={options} />
       <Input
         of={field("route")}
         label="Endpoint, or a prefix such as /offers/*"

@@ -28,12 +28,19 @@ export function useChosenGroups(store: Store): (groups: readonly string[] | unde
   return (groups) => Object.keys(scope).length === 0 || chosen.some((m) => groups?.includes(m.group));
 }
 
-/** Returns the group that a new setting is most likely for: one that the view selects, and production before others. */
-export function useLikeliestGroup(store: Store): string {
-  const isChosen = useChosenGroups(store);
-  const chosen = useMembers(store).filter((m) => m.renamed_to === undefined && isChosen([m.group]));
-  const likeliest = chosen.find((m) => m.environment?.startsWith("prod")) ?? chosen[0];
-  return likeliest ? groupValue(likeliest.group) : "";
+/**
+ * Returns the services for a new setting, by their groups, and the likeliest group: one that the view selects, and
+ * production before others. That is "" while none is known.
+ */
+export function useServiceOptions(store: Store): { options: Record<string, string>; likeliest: string } {
+  // The list of a scope is read with its view, so it can have a service that the whole list still lacks.
+  const selected = useData(store, membersPath(useScope(store))).body?.items ?? [];
+  const present = (list: readonly ServiceMember[]) => list.filter((m) => m.renamed_to === undefined);
+  const chosen = present(selected);
+  const first = chosen.find((m) => m.environment?.startsWith("prod")) ?? chosen[0];
+  const named = [...present(useMembers(store)), ...chosen].map((m) => [groupValue(m.group), m.display_name]);
+  const options = Object.fromEntries(first ? named : [["", "Choose one"], ...named]);
+  return { options, likeliest: first ? groupValue(first.group) : "" };
 }
 
 const LABELS = { service: "Service", environment: "Environment" } as const;

@@ -19,7 +19,7 @@ import { withParams } from "../routes";
 import type { Search } from "../search";
 import { WEEKDAYS } from "../silences";
 import type { Store } from "../store";
-import { useLikeliestGroup, useMembers } from "./names";
+import { useServiceOptions } from "./names";
 import { Plot } from "./plot";
 
 const MOST_LISTED = 3;
@@ -74,8 +74,7 @@ function settingOf(d: Draft, filters: Search, id: string): ThresholdSetting | un
 }
 
 export function ThresholdForm({ store, filters, old, progress, onClose }: ThresholdProps) {
-  const services = useMembers(store).filter((m) => m.renamed_to === undefined);
-  const likeliest = useLikeliestGroup(store);
+  const { options, likeliest } = useServiceOptions(store);
   const group = old ? groupValue(old.group) : likeliest;
   const opened = useMemo(() => ({ values: draftOf(group, old) }), [group]);
   const form = useForm(store, "threshold", opened);
@@ -113,14 +112,13 @@ export function ThresholdForm({ store, filters, old, progress, onClose }: Thresh
       after={(d) => d.conflict !== undefined && setConflicts(conflicts + 1)}
       onClose={onClose}
     >
-      <Select
-        of={field("group")}
-        label="Service"
-        options={Object.fromEntries(services.map((m) => [groupValue(m.group), m.display_name]))}
-      />
+      <Select of={field("group")} label="Service" options={options} />
       <Condition {...form} />
       <div class="effect silence-preview" role="status" data-testid="threshold-trial">
         {got instanceof Error ? <p class="note">{got.message}</p> : trial && <Trial trial={trial} />}
+        {!setting && draft.value.trim() !== "" && (
+          <p class="aside">The value and the window need their units, such as 800ms or 5m.</p>
+        )}
         {setting && !got && <p class="waiting">Trying it on the past…</p>}
       </div>
       <div class="beside">
@@ -222,10 +220,13 @@ function Trial({ trial: { threshold, summary, since, until, points, fired } }: {
           onHover={() => undefined}
         />
       )}
+      {values.some((p) => p.value !== null) && (
+        <p class="aside">The dashed line is the threshold. It would have fired in the shaded times.</p>
+      )}
       <ul>
         {(fired ?? []).slice(-MOST_LISTED).map((p) => (
           <li key={p.since}>
-            {when(1000 * unix(p.since), Date.now())},{" "}
+            From {when(1000 * unix(p.since), Date.now())},{" "}
             {p.until ? `for ${span(1000 * (unix(p.until) - unix(p.since)))}` : "until now"}
           </li>
         ))}

@@ -8,7 +8,7 @@ import type { Column } from "../components/column";
 import { NamePicker, useScope } from "../components/names";
 import { Table } from "../components/table";
 import { ThresholdButton } from "../components/thresholdbutton";
-import { formatOf } from "../conditions";
+import { formatOf, isLatency } from "../conditions";
 import { NONE, parseTime, when } from "../format";
 import { SAME_TIME, trafficHref } from "../links";
 import { lookup } from "../lookup";
@@ -28,7 +28,8 @@ const STATES: Record<string, string> = {
 };
 
 const timeOf = (text: string): string => when(parseTime(text) ?? 0, Date.now());
-const valueText = (t: Threshold): string => (t.value === null ? NONE : formatOf(t.condition)(t.value));
+const valueText = (t: Threshold): string =>
+  t.value === null ? NONE : (isLatency(t.condition.measure) ? "about " : "") + formatOf(t.condition)(t.value);
 const authorOf = (t: Threshold): string => (t.from_flag ? "the manager's settings" : (t.by ?? ""));
 
 function State({ of: t }: { of: Threshold }) {
@@ -39,7 +40,9 @@ function State({ of: t }: { of: Threshold }) {
         {STATES[t.state] ?? t.state}
         {t.since && ` since ${timeOf(t.since)}`}
       </span>
-      {t.suspended_since && <div class="tone-warn">Counts are missing since {timeOf(t.suspended_since)}.</div>}
+      {t.suspended_since && (
+        <div class="tone-warn">Counts are missing, so it has had no verdict since {timeOf(t.suspended_since)}.</div>
+      )}
     </>
   );
 }

@@ -46,8 +46,7 @@ func (d *decider) incidentsBehind(a api.Alert) (keys []string) {
 				continue
 			}
 		}
-		harmed := d.harmOf(in).AllEndpoints
-		if d.IsExplained(a, harmed) {
+		if d.Watched[a.Labels[alerting.LabelThreshold]].IsAmong(d.harmOf(in).AllEndpoints) {
 			keys = append(keys, in.Key)
 		}
 	}

@@ -24,6 +24,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/thresholds"
 )
 
 // Facts are all that Decide knows beside its last result. It changes none of them.
@@ -35,9 +36,9 @@ type Facts struct {
 	Silences   silences.Set
 	Names      wording.Names
 	Recipients alerting.Recipients
-	// Thresholds has the alerts of a team's thresholds. IsExplained is thresholds.Service.IsExplained, and is needed only with them.
-	Thresholds  []api.Alert
-	IsExplained func(api.Alert, []api.IncidentEndpoint) bool
+	// Thresholds has the alerts of a team's thresholds. Watched has what those and the conversations are about, by id.
+	Thresholds []api.Alert
+	Watched    map[string]thresholds.Subject
 
 	// These are needed only for the alerts about them.
 	SilentGroups []incident.Silence

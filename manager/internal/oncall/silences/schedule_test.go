@@ -49,7 +49,7 @@ func TestWindowsFollowTheClocks(t *testing.T) {
 	const step = 15 * time.Minute
 	rng := rand.New(rand.NewPCG(1, 2))
 	for _, zone := range []string{"Europe/Berlin", "America/Santiago", "Australia/Lord_Howe", "Asia/Kathmandu", "Pacific/Auckland"} {
-		s := &schedule{zone: must(time.LoadLocation(zone)), from: time.Duration(rng.IntN(16)) * step}
+		s := &Schedule{zone: must(time.LoadLocation(zone)), from: time.Duration(rng.IntN(16)) * step}
 		s.until = s.from + time.Duration(1+rng.IntN(95))*step
 		s.days[time.Sunday] = true
 		s.days[rng.IntN(week)] = true

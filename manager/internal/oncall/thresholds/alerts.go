@@ -1,6 +1,7 @@
 package thresholds
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -41,29 +42,6 @@ func (s *Service) Raised() (alerts []api.Alert) {
 	return alerts
 }
 
-// IsExplained reports whether the requests behind the alert of a threshold are among those that an incident harms
-// at some endpoints.
-func (s *Service) IsExplained(a api.Alert, harmed []api.IncidentEndpoint) bool {
-	w, exists := (*s.judged.Load())[a.Labels[alerting.LabelThreshold]]
-	if !exists || a.Name() != alerting.ThresholdRule || w.filter.Status.Narrows() || w.filter.Reason.Narrows() {
-		return false
-	}
-	harmed = slices.DeleteFunc(slices.Clone(harmed), func(e api.IncidentEndpoint) bool {
-		return e.Group != w.Group || !w.filter.HasEndpoint(e.Method, e.Route)
-	})
-	isSpared := func(named filter.Endpoint) bool {
-		return named.IsPrefix || !slices.ContainsFunc(harmed, func(e api.IncidentEndpoint) bool { return named.Matches(e.Method, e.Route) })
-	}
-	switch of := w.Condition.Of; {
-	case of == "failed", strings.HasPrefix(of, "5"):
-		return len(harmed) > 0
-	case of == "", of == "served": // Other endpoints could be the cause.
-		routes := w.routes()
-		return len(routes) > 0 && !slices.ContainsFunc(routes, isSpared)
-	}
-	return false
-}
-
 // routes returns the endpoints that its filters name.
 func (r record) routes() []filter.Endpoint {
 	f, _ := filter.Parse(r.params()) // They have passed the check.
@@ -90,7 +68,7 @@ func (w *watch) labels(rule string, severity api.Severity) map[string]string {
 }
 
 func (w *watch) alert() api.Alert {
-	annotations := map[string]string{"summary": w.breach, alerting.AnnotationLink: w.link()}
+	annotations := map[string]string{"summary": w.breach, alerting.AnnotationName: w.title(), alerting.AnnotationLink: w.link()}
 	if w.course.last == unknown {
 		annotations["description"] = "Some counts are missing, so it cannot end."
 	}
@@ -101,14 +79,10 @@ func (w *watch) alert() api.Alert {
 }
 
 func (w *watch) warning() api.Alert {
-	name := w.Name
-	if name == "" {
-		name = w.text()
-	}
 	return api.Alert{
 		Labels: w.labels(alerting.ThresholdSuspendedRule, api.Warning), Since: w.course.unknownSince.UTC(),
 		Annotations: map[string]string{
-			"summary":               "no verdict on “" + name + "”",
+			"summary":               "no verdict on “" + w.title() + "”",
 			"description":           "Counts of the gateways are missing, so this threshold can neither fire nor end.",
 			alerting.AnnotationLink: w.link(),
 		},
@@ -144,6 +118,9 @@ func outcomeOf(of string) string {
 	}
 	return of
 }
+
+// title returns words for it that stay the same while its value changes.
+func (r record) title() string { return cmp.Or(r.Name, r.text()) }
 
 // text returns the condition with its traffic.
 func (r record) text() string { return r.Condition.String() + r.place() }

@@ -16,6 +16,8 @@ const (
 	fewestRequests, fewestForP99 = 20, 100
 	// burst is how many times the usual rate a gap is assumed to hide, where it cannot be taken to hide anything.
 	burst = 3
+	// mostUnseen is the part of a window beyond which the rest says too little about the rate.
+	mostUnseen = 0.5
 	// longestStop is the longest gap that is the last export interval of a stopped KrakenD. A longer one has a
 	// gateway that may only be cut off.
 	longestStop = 2 * time.Minute
@@ -73,6 +75,15 @@ func partOf(spans timerange.Spans, since, until time.Time) float64 {
 	return covered.Seconds() / until.Sub(since).Seconds()
 }
 
+// lostPart returns the part of a window that can lack any requests.
+func lostPart(d doubts, since, until time.Time) float64 {
+	lost := partOf(d.lost, since, until)
+	if stopped := partOf(d.stopped, since, until); stopped > mostUnseen {
+		return max(lost, stopped)
+	}
+	return lost
+}
+
 // limitOf returns the hits with which some requests lie on the threshold.
 func limitOf(c api.ThresholdCondition, requests float64) float64 {
 	switch {
@@ -98,16 +109,15 @@ func extremes(c api.ThresholdCondition, s *series, d doubts, since, until time.T
 		least = least.plus(count{requests: inside, hits: inside}, -1)
 		most = most.plus(count{requests: outside, hits: outside}, 1)
 	}
-	if c.Measure == api.MeasureRequests {
-		most.hits = math.Floor(most.hits*(1+burst*partOf(d.stopped, since, until)) + roundingError)
+	stopped, lost := partOf(d.stopped, since, until), lostPart(d, since, until)
+	if c.Measure == api.MeasureRequests && lost == 0 {
+		most.hits = math.Floor(most.hits*(1+burst*stopped/(1-stopped)) + roundingError)
 	}
-
-	lost := partOf(d.lost, since, until)
 	switch {
 	case lost == 0:
 	case c.Measure == api.MeasureRequests:
 		most.hits = math.Inf(1)
-	case lost > 0.5: // The rest says too little about the rate.
+	case lost > mostUnseen:
 		least, most = count{requests: 1}, count{requests: 1, hits: 1}
 	default:
 		missing := math.Ceil(burst * seen.requests * lost / (1 - lost))
@@ -130,7 +140,7 @@ func judge(c api.ThresholdCondition, s *series, d doubts, until time.Time) verdi
 	isSure := excess(best) > roundingError
 	isPossible := excess(worst) > roundingError
 	switch {
-	case isSure != isPossible, isThin && partOf(d.lost, since, until) > 0:
+	case isSure != isPossible, isThin && lostPart(d, since, until) > 0:
 		return unknown
 	case since.Before(d.first) && c.Measure == api.MeasureRequests && isSure == (c.Comparison == api.Below):
 		return young

@@ -29,6 +29,7 @@ func TestAGapSuspendsAVerdictOnlyIfItCouldChangeIt(t *testing.T) {
 		{"requests below 10 in 5m", 1, 1, doubts{lost: minutes(3, 5)}, breached},
 		{"requests below 10 in 5m", 9, 9, lastMinute, far},
 		{"requests below 10 in 5m", 1, 1, lastExport, breached},
+		{"requests below 10 in 1m", 0, 0, doubts{stopped: minutes(9, 10)}, unknown},
 		{"requests below 10 in 5m", 1, 1, doubts{moved: minutes(6, 9)}, breached},
 		{"requests below 9 in 5m", 1, 1, doubts{moved: minutes(0, 7)}, unknown},
 		{"requests below 10 in 5m", 1, 1, doubts{first: minuteAt(7)}, young},

@@ -29,12 +29,12 @@ func (s *Service) Feature() feature.Feature {
 		Handler: feature.List(s.list),
 	}, {
 		Pattern: "POST /v1/thresholds/trial", Role: access.Viewer, ReadOnly: true,
-		ID: "tryThreshold", Tag: "events", Summary: "Try an alert on the traffic of the last 30 days", Command: "thresholds set 'p95 above 1s in 5m' --dry-run",
+		ID: "tryThreshold", Tag: "events", Summary: "Try an alert on the traffic of the last 30 days", Command: "thresholds set CONDITION --dry-run",
 		Details: "It refuses what PUT /v1/thresholds would refuse, and saves nothing.",
 		Handler: feature.OKWith(s.trial), Errors: []int{409},
 	}, {
 		Pattern: "PUT /v1/thresholds", Role: access.Operator, Scope: feature.AnyGroup, Versioned: true, Urgent: true,
-		ID: "setThreshold", Tag: "events", Summary: "Set an alert on traffic", Command: "thresholds set 'p95 above 1s in 5m'",
+		ID: "setThreshold", Tag: "events", Summary: "Set an alert on traffic", Command: "thresholds set CONDITION",
 		Details: "The caller must operate its group. One that the manager has from --alert-threshold gets 409.",
 		Handler: feature.OKWith(s.set), Errors: []int{409},
 	}, {
@@ -65,8 +65,14 @@ func (s *Service) list(r *http.Request) ([]api.Threshold, error) {
 			t.Warnings = s.warningsOf(ctx, newWatch(one))
 			list = append(list, t)
 		}
+		slices.SortStableFunc(list, func(a, b api.Threshold) int { return cmp.Compare(rankOf(&a), rankOf(&b)) })
 		return list, ctx.Err()
 	})
+}
+
+// rankOf puts those that fire first, and then those without a verdict.
+func rankOf(t *api.Threshold) int {
+	return -slices.Index([]api.ThresholdState{api.ThresholdSuspended, api.ThresholdFiring}, t.State)
 }
 
 func (w *watch) show(d services.Directory) api.Threshold {

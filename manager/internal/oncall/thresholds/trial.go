@@ -104,7 +104,8 @@ func summarize(t *api.ThresholdTrial, c api.ThresholdCondition) string {
 	within := " in the last " + lengthText(t.Until.Sub(t.Since).Seconds())
 	text := "It would not have fired" + within + "."
 	if t.FiredCount > 0 {
-		text = "It would have fired " + words.Plural(t.FiredCount, "time") + within + ", for " + lengthText(max(t.Firing, time.Minute.Seconds())) + " in all."
+		times := words.Agree(t.FiredCount, "once", words.Plural(t.FiredCount, "time"))
+		text = "It would have fired " + times + within + ", for " + lengthText(max(t.Firing, time.Minute.Seconds())) + " in all."
 		if t.Fired[len(t.Fired)-1].Until.IsZero() {
 			text += " It would fire now."
 		}

@@ -3,6 +3,7 @@ package thresholds
 import (
 	"context"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -67,6 +68,16 @@ type unseen struct {
 func (o *Options) unseenOf(ctx context.Context, store tally.History, g binnacle.Group, since, until time.Time) (u unseen, err error) {
 	u.first = store.FirstExport(func(own binnacle.Group, _ binnacle.NodeID) bool { return own == g })
 	u.gaps, err = o.Traffic.Unseen(ctx, g, since, until)
+	// The first export also has the time since its gateway started.
+	u.gaps = slices.DeleteFunc(u.gaps, func(gap api.UsageGap) bool {
+		return gap.Cause == api.GapMissing && gap.Node == "" && !u.first.IsZero() && gap.Until.Sub(u.first) <= tally.FirstExportSlack
+	})
+	// A stop that reaches the present is no deploy yet. Its gateway may be cut off, or suspended.
+	for i, gap := range u.gaps {
+		if gap.Cause == api.GapStopped && !gap.Until.Before(until) {
+			u.gaps[i].Cause = api.GapLate
+		}
+	}
 	return u, err
 }
 
