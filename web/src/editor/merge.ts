@@ -41,10 +41,12 @@ const addsEndpoint = (c: Change): boolean => c.from === c.to && c.lines.some((l)
 
 /** Merges two changed copies of base. Where both changed the same value, both versions stand between marks, as in git. */
 export function merge(base: string, mine: string, theirs: string, theirName: string): string {
-  const byLines = mergeLines(base, mine, theirs, theirName);
-  const byKeys = mergeKeys(base, mine, theirs);
-  // The merge by lines keeps the layout of both sides.
-  if (!byKeys || (parsed(byLines) !== undefined && !byKeys.addsTwice)) return byLines;
+  const byLines = mergeLines(base, mine, theirs, ([, a, b]) => marked(a, b, theirName));
+  const whole = mergeKeys(base, mine, theirs);
+  // The merge by lines keeps the layout of both sides. So only the lines on which it fails are merged by keys.
+  if (!whole || (parsed(byLines) !== undefined && !whole.addsTwice)) return byLines;
+  const side = (i: 0 | 1 | 2): string => mergeLines(base, mine, theirs, (sides) => sides[i]);
+  const byKeys = (!whole.addsTwice && mergeKeys(side(0), side(1), side(2))) || whole;
   // The removal of an entry lays its text out anew.
   const isLaidOut = changes(byKeys.theirs, byKeys.mine).length > byKeys.conflicts;
   return isLaidOut
@@ -60,7 +62,8 @@ function withMarks(mine: string, theirs: string, theirName: string): string {
   return applyChanges(theirs, changes(theirs, mine).map((c) => ({ ...c, lines: marked(c.lines, lines.slice(c.from, c.to), theirName) })));
 }
 
-function mergeLines(base: string, mine: string, theirs: string, theirName: string): string {
+/** settle gets the lines of a conflict as base, mine and theirs have them. */
+function mergeLines(base: string, mine: string, theirs: string, settle: (sides: [string[], string[], string[]]) => string[]): string {
   const lines = base.split("\n");
   const own = new Set(changes(base, mine));
   const regions: { from: number; to: number; list: Change[] }[] = [];
@@ -76,7 +79,7 @@ function mergeLines(base: string, mine: string, theirs: string, theirName: strin
     const [a, b] = [side(true), side(false)];
     if (a.length === b.length && a.every((line, i) => line === b[i])) return { from, to, lines: a };
     if (list.length === 1 || list.every(addsEndpoint)) return { from, to, lines: list.flatMap((c) => c.lines) };
-    return { from, to, lines: marked(a, b, theirName) };
+    return { from, to, lines: settle([lines.slice(from, to), a, b]) };
   }));
 }
 
