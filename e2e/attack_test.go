@@ -207,7 +207,7 @@ func (c *cluster) checkOwnMetrics(t *testing.T) {
 		for _, r := range refused.Data.Result {
 			causes[r.Metric["cause"]] = true
 		}
-		for _, want := range []string{"reading", "stalled"} {
+		for _, want := range []string{"decoding", "stalled"} {
 			if !causes[want] {
 				return fmt.Errorf("causes of refusals in the store: %v; want %q, too", causes, want)
 			}

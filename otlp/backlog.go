@@ -32,7 +32,8 @@ func (r *Receiver) awaitBacklog(ctx context.Context, sig signal, bytes int64) er
 	defer r.parkedBytes.Add(-bytes)
 
 	wait := backlogWait
-	if requests > waitersPerTurn*int64(r.o.MaxInFlight) || held > r.o.Budget.Size()/2 {
+	_, room := r.o.Budget.Exports()
+	if requests > waitersPerTurn*int64(r.o.MaxInFlight) || held > room/2 {
 		wait = 0
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait)

@@ -94,7 +94,10 @@ func newMeters(set *metrics.Set) *meters {
 // registerGauges registers the gauges that read the receiver's state.
 func (m *meters) registerGauges(r *Receiver) {
 	m.set.GetOrCreateGauge("binnacle_otlp_requests_in_flight", func() float64 { return float64(r.admission.inFlight()) })
-	m.set.GetOrCreateGauge("binnacle_otlp_decoding_bytes", func() float64 { return float64(r.o.Budget.Used()) })
+	m.set.GetOrCreateGauge("binnacle_otlp_decoding_bytes", func() float64 {
+		used, _ := r.o.Budget.Exports()
+		return float64(used)
+	})
 	m.set.GetOrCreateGauge("binnacle_otlp_messages_reading", func() float64 { return float64(r.reading.Load()) })
 	m.set.GetOrCreateGauge("binnacle_otlp_memory_short", func() float64 {
 		if r.admission.memoryShort() {

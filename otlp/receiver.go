@@ -156,7 +156,7 @@ func New(o Options) *Receiver {
 		bodies:  bodyPool{total: bodyTime, stall: stallTime},
 	}
 	r.admission = newAdmission(o.MaxInFlight, o.SoftMemory, &r.meters.busy, o.Budget)
-	r.gather = newGatherer(o.Gather, func() bool { return o.Budget.Used() > o.Budget.Size()/2 })
+	r.gather = newGatherer(o.Gather, o.Budget.IsHalfFull)
 	r.meters.registerGauges(r)
 	return r
 }

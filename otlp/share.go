@@ -60,10 +60,11 @@ func (s *share) reportLargest() {
 	if !ok || largest == s.owner {
 		return
 	}
+	_, room := s.r.o.Budget.Exports()
 	s.r.o.Refused(Refused{
 		Peer: largest.Addr, UserAgent: largest.Name, Reason: api.ReasonHoldsUp,
 		Message: fmt.Sprintf("its exports took %d of the %d MiB for requests in progress, so others were asked to try again: "+
-			"send smaller batches, or fewer at once", bytes>>20, s.r.o.Budget.Size()>>20),
+			"send smaller batches, or fewer at once", bytes>>20, room>>20),
 	})
 }
 

@@ -75,21 +75,21 @@ func (q *budgetedQuery) evaluate(ctx context.Context) *promql.Result {
 	if s, ok := q.Statement().(*parser.EvalStmt); ok {
 		steps, _ = stepsOf(s, DefaultStep)
 	}
-	if err := hold(ctx, SampleBytes*(q.maxSamples+int(min(steps, float64(Max.Steps))))); err != nil {
+	if err := hold(ctx, membudget.Hold, SampleBytes*(q.maxSamples+int(min(steps, float64(Max.Steps))))); err != nil {
 		return &promql.Result{Err: err}
 	}
 	res := q.Query.Exec(ctx)
 	if res.Err != nil {
 		return res
 	}
-	if err := hold(ctx, (SampleBytes+textBytes)*samplesOf(res.Value)); err != nil {
+	if err := hold(ctx, membudget.Exchange, (SampleBytes+textBytes)*samplesOf(res.Value)); err != nil {
 		return &promql.Result{Err: err}
 	}
 	return res
 }
 
-func hold(ctx context.Context, bytes int) error {
-	done, err := membudget.Hold(ctx, int64(bytes))
+func hold(ctx context.Context, take func(context.Context, int64) (func(), error), bytes int) error {
+	done, err := take(ctx, int64(bytes))
 	done() // See the Keep in Exec.
 	if errors.Is(err, context.DeadlineExceeded) {
 		return promql.ErrQueryTimeout("the queue for memory")

@@ -33,7 +33,7 @@ func TestALargeAnswerWaitsForMemory(t *testing.T) {
 			t.Fatal(err)
 		}
 		began := time.Now()
-		time.AfterFunc(30*time.Second, first.Close)
+		time.AfterFunc(45*time.Second, first.Close)
 
 		small, err := ask(t.Context(), "vector(1)[50s:1s]")
 		small.Close()
@@ -45,7 +45,7 @@ func TestALargeAnswerWaitsForMemory(t *testing.T) {
 		if _, isTimeout := errors.AsType[promql.ErrQueryTimeout](err); !isTimeout || !membudget.IsBusy(err) {
 			t.Errorf("a large answer: got %v; want a refusal that the API takes for a timeout", err)
 		}
-		if _, err := ask(t.Context(), large); err != nil || time.Since(began) != 30*time.Second {
+		if _, err := ask(t.Context(), large); err != nil || time.Since(began) != 45*time.Second {
 			t.Errorf("a large answer: got %v after %v; want it when the first is closed", err, time.Since(began))
 		}
 	})

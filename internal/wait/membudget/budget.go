@@ -34,13 +34,17 @@ type Owner struct {
 // small is the size up to which a share passes the queue. Most exports stay below it.
 const small = 2 << 20
 
+// maxExports bounds what exports hold of a large budget. More of them at once would only wait for the processor.
+const maxExports = 384 << 20
+
 // ErrBusy is the cause of all refusals. The request may be repeated.
 var ErrBusy = errors.New("the manager's memory is taken by other requests: try again")
 
 // A Budget is an amount of memory. It is safe for concurrent use.
 type Budget struct {
 	size int64
-	used atomic.Int64 // changes only under mu
+	// used and exports, which is the part of it without views, change only under mu.
+	used, exports atomic.Int64
 
 	mu      sync.Mutex // guards what follows, and all shares
 	holders map[*Share]struct{}
@@ -54,27 +58,40 @@ func New(size int64) *Budget {
 	return &Budget{size: size, holders: map[*Share]struct{}{}, large: map[Owner]int{}}
 }
 
-// Size returns the bytes of the budget.
-func (b *Budget) Size() int64 { return b.size }
-
 // Used returns the bytes that all shares hold.
 func (b *Budget) Used() int64 { return b.used.Load() }
 
+// Exports returns the bytes that exports hold, and the most that they can.
+func (b *Budget) Exports() (used, size int64) { return b.exports.Load(), b.sizeFor(Counts) }
+
+// IsHalfFull reports whether an export might soon have to wait.
+func (b *Budget) IsHalfFull() bool {
+	used, size := b.Exports()
+	return used > size/2 || b.Used() > b.size/2
+}
+
+func (b *Budget) sizeFor(c Class) int64 {
+	if c == Views {
+		return b.size
+	}
+	return min(b.size, maxExports)
+}
+
 // Most returns what one share of a class can hold. It is below the ceiling, so that the largest request need
 // not wait for a moment without small ones.
-func (b *Budget) Most(c Class) int64 { return b.ceiling(c, false) - b.size/8 }
+func (b *Budget) Most(c Class) int64 { return ceiling(b.sizeFor(c), c, false) - b.sizeFor(c)/8 }
 
-// ceiling returns how full a share may make the budget. The rest is kept for those that come first.
-func (b *Budget) ceiling(c Class, isSmall bool) int64 {
+// ceiling returns how much of some size a share may fill. The rest is kept for those that come first.
+func ceiling(size int64, c Class, isSmall bool) int64 {
 	switch {
 	case c == Views:
-		return b.size - b.size/4
+		return size - size/4
 	case !isSmall:
-		return b.size - b.size/8
+		return size - size/8
 	case c == Spans:
-		return b.size - b.size/16
+		return size - size/16
 	}
-	return b.size
+	return size
 }
 
 // A waiter asks for its share to hold some bytes.
@@ -93,12 +110,30 @@ func (w *waiter) answerLocked(err error) {
 
 func (w *waiter) isSmall() bool { return w.bytes <= small }
 
-// lack returns the bytes that must be released before w fits.
-func (b *Budget) lack(w *waiter) int64 {
-	if w.bytes <= w.share.held {
-		return 0
+// A shortage is the bytes that must be released before a waiter fits: by any share, and by exports.
+type shortage struct{ all, exports int64 }
+
+func (s shortage) isMet() bool { return s.all <= 0 && s.exports <= 0 }
+
+// without returns what is left of it once a share is released.
+func (s shortage) without(released *Share) shortage {
+	s.all -= released.held
+	if released.class != Views {
+		s.exports -= released.held
 	}
-	return b.Used() + w.bytes - w.share.held - b.ceiling(w.share.class, w.isSmall())
+	return s
+}
+
+func (b *Budget) lack(w *waiter) (s shortage) {
+	class, more := w.share.class, w.bytes-w.share.held
+	if more <= 0 {
+		return s
+	}
+	s.all = b.Used() + more - ceiling(b.size, class, w.isSmall())
+	if class != Views {
+		s.exports = b.exports.Load() + more - ceiling(b.sizeFor(class), class, w.isSmall())
+	}
+	return s
 }
 
 // compareWaiters orders the queue. Nothing in that order changes while a request waits, so the first one gets to its end.
@@ -120,7 +155,7 @@ func (b *Budget) serveLocked() {
 			return true
 		}
 		mayPass := blocked == nil || w.isSmall()
-		if mayPass && b.lack(w) <= 0 {
+		if mayPass && b.lack(w).isMet() {
 			w.share.setLocked(max(w.bytes, w.share.held))
 			w.answerLocked(nil)
 			return true
@@ -163,7 +198,7 @@ func (b *Budget) leave(w *waiter, cause error) {
 	}
 }
 
-// Largest returns the sender whose large shares hold the most, if they hold a quarter of the budget.
+// Largest returns the sender whose large shares hold the most, if they hold a quarter of what exports can.
 func (b *Budget) Largest() (largest Owner, bytes int64, ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -177,5 +212,5 @@ func (b *Budget) Largest() (largest Owner, bytes int64, ok bool) {
 			largest, bytes = s.owner, sums[s.owner]
 		}
 	}
-	return largest, bytes, bytes >= b.size/4
+	return largest, bytes, bytes >= b.sizeFor(Spans)/4
 }

@@ -85,6 +85,20 @@ func TestWhoYields(t *testing.T) {
 	}
 }
 
+func TestExportsTakeOnlyAPartOfALargeBudget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := New(8 << 30)
+		viewer := holding(t, b, Views, "viewer", 1<<30)
+		_ = viewer.Yield(func(error) { t.Error("a viewer was ended, although its memory is of no use to exports") })
+		if got := holding(t, b, Spans, "collector", 1<<30).Held(); got >= maxExports {
+			t.Errorf("an export holds %d bytes; want under %d", got, maxExports)
+		}
+		if _, err := b.Open(Spans, Owner{}).Grow(t.Context(), 100*mib, time.Minute); !errors.Is(err, ErrBusy) {
+			t.Errorf("a second large export: got %v; want a refusal", err)
+		}
+	})
+}
+
 func TestAViewKeepsItsMemoryUntilItsLastHold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := New(80 * mib)
@@ -146,8 +160,8 @@ func growsInSteps(ctx context.Context, t *testing.T, s *Share, size int64, rando
 		if _, err := s.Grow(ctx, n, 3*time.Second); err != nil {
 			return false
 		}
-		if s.b.Used() > s.b.Size() {
-			t.Errorf("%d bytes are held of %d", s.b.Used(), s.b.Size())
+		if s.b.Used() > s.b.size {
+			t.Errorf("%d bytes are held of %d", s.b.Used(), s.b.size)
 		}
 		time.Sleep(time.Duration(random.IntN(400)) * time.Millisecond)
 	}

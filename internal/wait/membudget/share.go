@@ -69,7 +69,7 @@ func (s *Share) ask(n int64) (*waiter, error) {
 	}
 	request := waiter{share: s, bytes: n}
 	mayPass := len(b.queue) == 0 || request.isSmall()
-	if mayPass && b.lack(&request) <= 0 {
+	if mayPass && b.lack(&request).isMet() {
 		s.setLocked(n)
 		return nil, nil
 	}
@@ -85,11 +85,18 @@ func (s *Share) setLocked(n int64) {
 	if s.held == 0 {
 		s.b.holders[s] = struct{}{}
 	}
-	s.b.used.Add(n - s.held)
-	s.held = n
+	s.accountLocked(n)
 	if s.isLarge {
 		s.b.peak.note(s.b.Used())
 	}
+}
+
+func (s *Share) accountLocked(n int64) {
+	s.b.used.Add(n - s.held)
+	if s.class != Views {
+		s.b.exports.Add(n - s.held)
+	}
+	s.held = n
 }
 
 var errReleased = errors.New("BUG: the share has been released")
@@ -104,7 +111,7 @@ func (s *Share) Release() {
 
 func (s *Share) emptyLocked() {
 	b := s.b
-	b.used.Add(-s.held)
+	s.accountLocked(0)
 	delete(b.holders, s)
 	if s.isLarge {
 		b.large[s.owner]--
@@ -112,6 +119,6 @@ func (s *Share) emptyLocked() {
 			delete(b.large, s.owner)
 		}
 	}
-	s.held, s.isLarge = 0, false
+	s.isLarge = false
 	b.serveLocked()
 }

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// viewWait is how long a viewer may wait for memory.
-const viewWait = 20 * time.Second
+// viewWait is how long a viewer may wait for memory, unless its context has a deadline.
+const viewWait = 30 * time.Second
 
 // A view is the share of a request that reads. The queries of one request follow each other, so they use the same bytes.
 type view struct {
@@ -42,11 +42,29 @@ func Hold(ctx context.Context, n int64) (done func(), err error) {
 		return func() {}, nil
 	}
 	v.count(1)
-	_, err = v.Grow(ctx, n, viewWait)
+	wait := viewWait
+	if deadline, hasOne := ctx.Deadline(); hasOne {
+		wait = time.Until(deadline)
+	}
+	_, err = v.Grow(ctx, n, wait)
 	if errors.Is(err, errReleased) { // The work has outlived its request, so it is the manager's own.
 		err = nil
 	}
 	return func() { v.count(-1) }, err
+}
+
+// Exchange is Hold for a query that has finished its work, and needs n bytes for its answer. The view keeps its
+// place in the queue, but holds nothing while it waits. Two that wait for each other's memory would end one.
+func Exchange(ctx context.Context, n int64) (done func(), err error) {
+	if v, ok := ctx.Value(viewKey{}).(*view); ok {
+		v.b.mu.Lock()
+		if n > v.held {
+			v.accountLocked(0)
+			delete(v.b.holders, v.Share)
+		}
+		v.b.mu.Unlock()
+	}
+	return Hold(ctx, n)
 }
 
 // Keep makes the view of ctx keep what its queries take until done is called, so that it covers their answers.

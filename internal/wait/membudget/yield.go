@@ -53,15 +53,15 @@ func (s *Share) yieldsTo(w *waiter) bool {
 func (b *Budget) makeRoomLocked(w *waiter) bool {
 	lack := b.lack(w)
 	var yielding []*Share
-	var passing int64 // what will be released soon in any case
+	lasting := lack // what is left of it when the requests in progress have ended
 	for s := range b.holders {
 		switch {
 		case s.err != nil:
-			lack -= s.held
+			lack, lasting = lack.without(s), lasting.without(s)
 		case s.yieldsTo(w):
 			yielding = append(yielding, s)
 		case s != w.share && s.waits == 0 && (s.class == Views || !s.isOverdue(patience)):
-			passing += s.held
+			lasting = lasting.without(s)
 		}
 	}
 	// Those that wait have done no wrong, and a refusal wastes their work. So they are ended only where
@@ -71,10 +71,13 @@ func (b *Budget) makeRoomLocked(w *waiter) bool {
 	})
 	hasEnded := false
 	for _, s := range yielding {
-		if lack <= 0 || s.waits > 0 && lack <= passing {
+		if lack.isMet() || s.waits > 0 && lasting.isMet() {
 			break
 		}
-		lack -= s.held
+		if s.class == Views && lack.all <= 0 {
+			continue
+		}
+		lack, lasting = lack.without(s), lasting.without(s)
 		hasEnded = true
 		if s.waits > 0 {
 			s.err = ErrBusy
