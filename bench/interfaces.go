@@ -214,7 +214,7 @@ func (t team) configure(ctx context.Context, s *server) error {
 		if err != nil {
 			return err
 		}
-		if _, err := admin.StartRollout(ctx, binnacle.DefaultGroup, api.NewRollout{Revision: created.Number, Consent: true}); err != nil {
+		if _, err := admin.StartRollout(ctx, binnacle.DefaultGroup, api.NewRollout{Revision: created.Number, Strategy: "all", Consent: true}); err != nil {
 			return err
 		}
 	}

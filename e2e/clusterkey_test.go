@@ -65,7 +65,7 @@ func (c *cluster) rollOut(backend, name string) {
 
 func (c *cluster) rollOutRevision(n binnacle.Revision) {
 	c.t.Helper()
-	must(c.client.StartRollout(c.t.Context(), binnacle.DefaultGroup, api.NewRollout{Revision: n}))
+	must(c.client.StartRollout(c.t.Context(), binnacle.DefaultGroup, api.NewRollout{Revision: n, Strategy: "all"}))
 	testkit.WaitFor(c.t, fmt.Sprint("revision ", n), func() bool {
 		return !slices.ContainsFunc(mustNodes(c.t, c), func(node api.Node) bool {
 			return node.State != api.Left && (node.Ledger == nil || node.Ledger.Applied == nil || node.Ledger.Applied.Number != n)

@@ -160,7 +160,7 @@ func (l *faultLab) startRollout(c *cluster, judged string, steps []api.NewStep) 
 	if err != nil {
 		l.t.Fatal(err)
 	}
-	order := api.NewRollout{Revision: rev.Number, Steps: steps, MaxUnavailable: 10}
+	order := api.NewRollout{Revision: rev.Number, Strategy: "all", Steps: steps, MaxUnavailable: 10}
 	if steps != nil {
 		order.Strategy = "steps"
 	}

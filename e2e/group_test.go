@@ -46,7 +46,7 @@ func TestManagerGroup(t *testing.T) {
 		conf["name"] = fmt.Sprint("revision ", revision)
 		writeJSON(t, file, conf)
 		c.must("config", "push", file)
-		ro, err := c.client.StartRollout(t.Context(), binnacle.DefaultGroup, api.NewRollout{Revision: revision})
+		ro, err := c.client.StartRollout(t.Context(), binnacle.DefaultGroup, api.NewRollout{Revision: revision, Strategy: "all"})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -34,7 +34,7 @@ func TestControlWrites(t *testing.T) {
 	measure("take a revision", func() {
 		rev := must(c.client.CreateRevision(t.Context(), binnacle.DefaultGroup, api.NewRevision{Config: largeConfig("r")}))
 		f.expect(rev.SHA256)
-		id := must(c.client.StartRollout(t.Context(), binnacle.DefaultGroup, api.NewRollout{Revision: rev.Number})).ID
+		id := must(c.client.StartRollout(t.Context(), binnacle.DefaultGroup, api.NewRollout{Revision: rev.Number, Strategy: "all"})).ID
 		testkit.WaitFor(t, "the rollout completes", func() bool { return must(c.client.Rollout(t.Context(), id)).State == api.RolloutCompleted })
 	})
 }

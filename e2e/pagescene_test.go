@@ -243,7 +243,7 @@ func (s *pageScene) startNodes(ordersHost, searchHost string) (rollOut func()) {
 	return func() {
 		endpoints[1]["timeout"] = "50s"
 		callOrdersAt("/")
-		must(s.client.StartRollout(s.t.Context(), binnacle.DefaultGroup, api.NewRollout{Revision: push().Number}))
+		must(s.client.StartRollout(s.t.Context(), binnacle.DefaultGroup, api.NewRollout{Revision: push().Number, Strategy: "all"}))
 		s.waitApplied()
 	}
 }

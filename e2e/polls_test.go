@@ -512,7 +512,7 @@ func pushToPolls(t *testing.T, programs string, nodes, rounds int) (*cluster, *p
 		f.expect(rev.SHA256)
 		before = usageOf(t, c.manager.cmd.Process.Pid)
 		began = time.Now()
-		ro, err := c.client.StartRollout(t.Context(), binnacle.DefaultGroup, api.NewRollout{Revision: rev.Number})
+		ro, err := c.client.StartRollout(t.Context(), binnacle.DefaultGroup, api.NewRollout{Revision: rev.Number, Strategy: "all"})
 		if err != nil {
 			t.Fatal(err)
 		}

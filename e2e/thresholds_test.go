@@ -40,7 +40,7 @@ func TestAThresholdIsSetOnAPhone(t *testing.T) {
 		c.awaitCLI(0, "/pay", "traffic", "--by", "endpoint")
 	}
 	c.awaitCLI(0, "/pay", "traffic", "--by", "endpoint", "--group", "default")
-	if _, stderr, code := c.cli("thresholds", "set", "p95 above 800ms in 5m", "--service", "shop", "--yes"); code != 1 || !strings.Contains(stderr, "750ms or 1s") {
+	if _, stderr, code := c.cli("thresholds", "set", "p95 above 800ms in 5m", "--service", "shop", "--yes"); code != 3 || !strings.Contains(stderr, "750ms or 1s") {
 		t.Errorf("a latency between two buckets: got exit code %d and %q; want the bounds", code, stderr)
 	}
 

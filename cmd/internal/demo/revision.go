@@ -32,7 +32,7 @@ func rollOutConfig(ctx context.Context, c *api.Client, l layout) error {
 	if err != nil || isEdited {
 		return err
 	}
-	_, err = rollOut(ctx, c, l.config(), ownMessage, api.NewRollout{}) // Its ports change with the offset.
+	_, err = rollOut(ctx, c, l.config(), ownMessage, api.NewRollout{Strategy: "all"}) // Its ports change with the offset.
 	return err
 }
 
