@@ -16,6 +16,8 @@ test.each([
   ["p95", "1", undefined],
   ["share", "7%", 0.07],
   ["share", "0.5", 0.005],
+  ["share", "99.95%", 0.9995],
+  ["share", "12.25%", 0.1225],
   ["requests", "0", 0],
   ["requests", "1,000", undefined],
 ])("%s above %s is %s", (measure, text, want) => {

@@ -1,0 +1,1 @@
+import{Li as e,Ni as t,en as n}from"./index-Cfl9fYgN.js";var r=200;function i(i,a){let[o,s]=e(),c=JSON.stringify(i??null);return t(()=>{if(!i)return;let e=new AbortController,t=t=>{e.signal.aborted||s({key:c,answer:t})},a=setTimeout(()=>void n(i,e.signal).then(t,t),r);return()=>{clearTimeout(a),e.abort()}},[c,a]),o?.key===c?o.answer:void 0}export{i as t};
