@@ -22,8 +22,8 @@ const (
 type chatLine struct {
 	state, label string
 	text         string
-	// incident is the target of the alert whose last line it is, or empty.
-	incident string
+	// target is that of the alert whose last line it is, or empty.
+	target string
 }
 
 // lead returns the word that stands in bold before the text, or "".
@@ -88,7 +88,7 @@ func (m message) lines() (lines []chatLine) {
 				lines = append(lines, chatLine{label: string(l.Label), text: short(brief.Text(l.Text, m.clock))})
 			}
 		}
-		lines[len(lines)-1].incident = it.incident
+		lines[len(lines)-1].target = it.target
 	}
 	if rest := m.alerts[len(shown):]; len(rest) > 0 {
 		resolved := 0
@@ -118,7 +118,7 @@ func (m message) title() string {
 	return strings.TrimSpace("Binnacle " + short(m.alerts[0].Labels["cluster"]))
 }
 
-// footer returns the address at the end of a message: that of the incident, if there is only one.
+// footer returns the address at the end of a message: that of the alert's target, if there is only one.
 func (m message) footer() string {
 	if m.weekly != nil {
 		return m.weeklyLink()
@@ -129,15 +129,15 @@ func (m message) footer() string {
 	return m.link(m.alerts[0].target())
 }
 
-// linkLabel says what the link to an incident opens, or the link to all alerts if id is empty.
-func linkLabel(id string) string {
-	if id == "" {
+// linkLabel says what the link to a target opens, or the link to all alerts if that is empty.
+func linkLabel(target string) string {
+	if target == "" {
 		return "Open the alerts"
 	}
-	if isPath(id) {
+	if isPath(target) {
 		return "Open the traffic"
 	}
-	return "Open incident " + id
+	return "Open incident " + target
 }
 
 // footerLabel says what the footer opens.
@@ -151,9 +151,9 @@ func (m message) footerLabel() string {
 	return linkLabel(m.alerts[0].target())
 }
 
-// ownLink returns the address of a line's incident, unless the footer has it.
+// ownLink returns the address of a line's target, unless the footer has it.
 func (m message) ownLink(l chatLine) string {
-	if link := m.link(l.incident); l.incident != "" && link != m.footer() {
+	if link := m.link(l.target); l.target != "" && link != m.footer() {
 		return link
 	}
 	return ""

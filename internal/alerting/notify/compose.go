@@ -31,8 +31,8 @@ const (
 type item struct {
 	state string
 	api.Brief
-	// incident is the target of its link, or empty.
-	incident string
+	// target is that of its link, or empty.
+	target string
 }
 
 // itemsOf returns one item, or one for each group or cause that is well again.
@@ -42,7 +42,7 @@ func (m message) itemsOf(n notice) (items []item) {
 	}
 	for _, p := range n.returnedGroups[:min(len(n.returnedGroups), maxChatAlerts)] {
 		it := closing(brief.Note(p.Brief, p.Ending), p.InHarm(m.now), p.Ending == "")
-		it.Service, it.incident = m.serviceOf(p.Groups), n.Incident.ID
+		it.Service, it.target = m.serviceOf(p.Groups), n.Incident.ID
 		if p.Groups == nil {
 			it = it.ofPart()
 			it.Brief = n.withLasting(it.Brief)
@@ -80,7 +80,7 @@ func (m message) itemOf(n notice) item {
 	if groups := n.groups(); !n.hasBrief() && len(groups) == 1 && m.services != nil {
 		it.Headline = withoutMention(it.Headline, m.services().Describe(groups[0]))
 	}
-	it.Service, it.incident = cmp.Or(m.serviceOf(n.groups()), it.Service), n.target()
+	it.Service, it.target = cmp.Or(m.serviceOf(n.groups()), it.Service), n.target()
 	return it
 }
 

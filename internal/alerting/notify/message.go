@@ -74,18 +74,18 @@ func (e entry) target() string {
 
 func isPath(target string) bool { return strings.HasPrefix(target, "/") }
 
-// link returns the address of a target on the page, or that of all alerts if id is empty. It
+// link returns the address of a target on the page, or that of all alerts if it is empty. It
 // returns "" if the page's address is not known.
-func (m message) link(id string) string {
+func (m message) link(target string) string {
 	switch page := strings.TrimRight(m.page, "/"); {
 	case page == "":
 		return ""
-	case id == "":
+	case target == "":
 		return page + "/alerts"
-	case isPath(id):
-		return page + id
+	case isPath(target):
+		return page + target
 	default:
-		return page + "/incidents/" + url.PathEscape(id)
+		return page + "/incidents/" + url.PathEscape(target)
 	}
 }
 

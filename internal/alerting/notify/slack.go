@@ -43,7 +43,7 @@ func (m message) slack() any {
 		text.WriteString(l.marked(bold) + slackText.Replace(l.text))
 		add(l.marked(""), true)
 		add(l.text, l.state != "")
-		addLink(" · ", m.ownLink(l), linkLabel(l.incident))
+		addLink(" · ", m.ownLink(l), linkLabel(l.target))
 		text.WriteString("\n")
 		add("\n", false)
 	}

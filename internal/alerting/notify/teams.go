@@ -21,7 +21,7 @@ func (m message) teams() any {
 		}
 		if link := m.ownLink(l); link != "" {
 			action := object{"type": "Action.OpenUrl", "url": link}
-			runs = append(runs, object{"type": "TextRun", "text": " " + linkLabel(l.incident), "color": "accent", "selectAction": action})
+			runs = append(runs, object{"type": "TextRun", "text": " " + linkLabel(l.target), "color": "accent", "selectAction": action})
 		}
 		block["inlines"] = runs
 		body = append(body, block)
