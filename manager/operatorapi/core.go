@@ -77,11 +77,6 @@ func (a *API) ResolveFilters(ctx context.Context, typed api.Filters, since, unti
 	return a.catalog.ResolveEncoded(ctx, typed, since, until)
 }
 
-// ReadTraffic returns what GET /v1/traffic would answer to a query without consumers.
-func (a *API) ReadTraffic(ctx context.Context, q api.TrafficQuery) (api.TrafficList, error) {
-	return a.counts.Read(ctx, q)
-}
-
 // Counts returns the readers of the stored traffic.
 func (a *API) Counts() traffic.API { return a.counts }
 
