@@ -129,7 +129,11 @@ func (r record) text() string { return r.Condition.String() + r.place() }
 func (r record) place() string {
 	var names []string
 	for _, e := range r.routes() {
-		names = append(names, e.String()+map[bool]string{true: "*"}[e.IsPrefix])
+		name := e.String()
+		if e.IsPrefix {
+			name += "*"
+		}
+		names = append(names, name)
 	}
 	params := r.params()
 	params.Del(filter.Route)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/report/words"
@@ -23,9 +22,7 @@ func (s *Service) try(ctx context.Context, w *watch) (t api.ThresholdTrial, err 
 	if err != nil {
 		return t, err
 	}
-	selects := func(g binnacle.Group, _ binnacle.NodeID) bool { return g == w.Group }
-	reported, _ := store.Reported(selects)
-	until := timerange.Earlier(reported, time.Now().Add(-lookEvery)).Truncate(time.Minute)
+	until := lastMinute(store, w.Group, time.Now())
 	t = api.ThresholdTrial{Since: until.UTC(), Until: until.UTC(), Fired: []api.ThresholdPeriod{}, Points: []api.ThresholdPoint{}}
 	since := until.Add(-triedOn).Truncate(time.Hour)
 	lacks, err := s.o.unseenOf(ctx, store, w.Group, since, until)

@@ -11,6 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
 )
 
@@ -56,6 +57,13 @@ func (w *watch) resolve(ctx context.Context, o *Options) (notices []api.QueryNot
 	params, _ := url.ParseQuery(string(resolved)) // The catalog has written them.
 	w.filter, _ = filter.Parse(params)
 	return notices
+}
+
+// lastMinute returns the end of the last window of a group that can be judged.
+func lastMinute(store tally.History, g binnacle.Group, now time.Time) time.Time {
+	reported, _ := store.Reported(func(own binnacle.Group, _ binnacle.NodeID) bool { return own == g })
+	// The store needs a moment for the step that has just ended.
+	return timerange.Earlier(reported, now.Add(-lookEvery)).Truncate(time.Minute)
 }
 
 // unseen is what the counts of a group lack.
